@@ -5,8 +5,8 @@ use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable},
     wire::{
-        Addresses, Candidate, Evaluation, Event, Fact, LATENESS, Limits, MILLISECOND, Schedule, Settings, Suspect,
-        Taken, Totals,
+        Activity, Addresses, Candidate, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits, MILLISECOND,
+        Schedule, Settings, Suspect, Taken, Totals,
     },
 };
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
@@ -84,6 +84,8 @@ pub struct Execution {
     pub events: Vec<Event>,
     /// The stacks of those events.
     pub stacks: Vec<Addresses>,
+    /// Empty unless the execution was narrated, and has an incident or nodes that use the network.
+    pub timeline: Vec<Activity>,
     /// What the test has printed. Empty unless the execution was narrated.
     pub output: Vec<u8>,
 }
@@ -95,7 +97,22 @@ impl Execution {
 
     /// The calls that have led to `event`, innermost first.
     pub fn stack(&self, event: &Event) -> &[u32] {
-        event.stack.checked_sub(1).and_then(|index| self.stacks.get(index as usize)).map_or(&[], |stack| &stack.0)
+        self.numbered_stack(event.stack)
+    }
+
+    /// The names of the hosts of the timeline.
+    pub fn hosts(&self) -> Vec<String> {
+        self.items(Fact::Hosts).map(str::to_owned).collect()
+    }
+
+    /// The faults of its incident that took place.
+    pub fn injections(&self) -> Vec<Injection> {
+        self.facts.get(&Fact::Incident).and_then(|text| text.parse::<Incident>().ok()).unwrap_or_default().0
+    }
+
+    /// The stack with this `number`, from 1.
+    pub fn numbered_stack(&self, number: u32) -> &[u32] {
+        number.checked_sub(1).and_then(|index| self.stacks.get(index as usize)).map_or(&[], |stack| &stack.0)
     }
 
     /// Whether it has run to its end without a failure that counts.

@@ -28,6 +28,9 @@ impl<R: Runner> Driver<R> {
         let failing = &finding.schedule;
         let prefix = |length| Schedule { deviations: failing.deviations[..length].to_vec(), ..failing.clone() };
         let mut shorter = [failing.deviations.len().saturating_sub(1), 0].map(prefix).to_vec();
+        if let [earlier @ .., _] = failing.injections() {
+            shorter = [earlier, &[]].map(|faults| failing.with_injections(faults)).to_vec();
+        }
         shorter.dedup();
         let mut found = self.first_passing(unforced(shorter, failing))?;
         let Some(passed) = self.passing_schedule.clone().filter(|_| found.is_none()) else { return Ok(found) };

@@ -5,15 +5,20 @@
 //!
 //! A variant picks the racing calls (`calls.rs`), a seed, a step for each deviation in turn (`anchors.rs`), and at most one further
 //! delay. Each pick has a rank from 1. Variants run in the order of their *distance*, which is the product of those ranks.
+//!
+//! The faults of a random incident are anchored at times and hosts instead, and `faults.rs` makes their variants.
 
+mod alignment;
 mod anchors;
 mod calls;
+mod faults;
 
 use crate::{
     allowance,
     driver::{Driver, Runner},
     execution::Execution,
 };
+pub use alignment::Message;
 use anchors::DETOUR;
 use delay_sim::wire::{Deviation, Explorer, Fact, Label, Limits, Schedule, Settings, mix};
 use std::{
@@ -45,6 +50,8 @@ pub struct Incident {
     pub choices: Vec<Label>,
     /// The names of the racing calls by slot, or none if those are unknown.
     pub calls: Vec<String>,
+    /// The messages around the faults, oldest first.
+    pub messages: Vec<Message>,
 }
 
 /// The part of an incident that could not be staged.
@@ -53,6 +60,8 @@ pub enum Missing {
     Race,
     /// The deviation with this index.
     Deviation(usize),
+    /// The injection with this index.
+    Fault(usize),
 }
 
 /// What has become of an incident.
@@ -77,6 +86,9 @@ impl Incident {
             if raced.is_none_or(|raced| raced.iter().zip(&self.calls).any(|(call, name)| call.name.0 != *name)) {
                 return Some(Missing::Race);
             }
+        }
+        if let Some(index) = faults::first_missing(self.schedule.injections(), exact) {
+            return Some(Missing::Fault(index));
         }
         let untaken = deviations.iter().position(|it| exact.taken.iter().all(|taken| taken.deviation != *it));
         untaken.filter(|_| exact.taken.len() < deviations.len()).map(Missing::Deviation)
@@ -146,20 +158,30 @@ impl<R: Runner> Search<'_, R> {
     fn run(mut self) -> io::Result<Staged> {
         let time = (self.driver.budget.total_time() / 4).max(TIME_MIN);
         let deadline = self.driver.runner.elapsed().saturating_add(time);
+        let found = if self.incident.schedule.settings.incident.is_some() {
+            self.move_faults(deadline)?
+        } else {
+            self.move_deviations(deadline)?
+        };
+        Ok(match found {
+            Some(run) => Staged { run, fails: true, missing: None, ..self.staged },
+            None => self.staged,
+        })
+    }
+
+    /// Returns a run with the saved failure, if there is one.
+    fn move_deviations(&mut self, deadline: Duration) -> io::Result<Option<Run>> {
         self.add_beginnings()?;
         while self.goes_on(deadline)
             && let Some((_, variant)) = self.open.pop_first()
         {
-            if self.driver.runner.is_interrupted() {
-                return Err(io::Error::new(io::ErrorKind::Interrupted, "not explored: the run was interrupted"));
-            }
             if self.seen.insert((variant.schedule.clone(), variant.placed))
                 && let Some(run) = self.try_variant(&variant)?
             {
-                return Ok(Staged { run, fails: true, missing: None, ..self.staged });
+                return Ok(Some(run));
             }
         }
-        Ok(self.staged)
+        Ok(None)
     }
 
     fn goes_on(&self, deadline: Duration) -> bool {
@@ -178,6 +200,9 @@ impl<R: Runner> Search<'_, R> {
     }
 
     fn execute(&mut self, schedule: &Schedule, is_narrated: bool, is_proving: bool) -> io::Result<Rc<Execution>> {
+        if self.driver.runner.is_interrupted() {
+            return Err(io::Error::new(io::ErrorKind::Interrupted, "not explored: the run was interrupted"));
+        }
         let (limits, serial) = (self.driver.budget.limits(Duration::MAX), self.driver.oracle.serial_schedules);
         self.driver.runner.renew_deadline();
         let execution = self.driver.run(schedule, Limits { is_narrated, is_proving, ..limits })?;
@@ -243,7 +268,7 @@ impl<R: Runner> Search<'_, R> {
     /// The `execution` of a faithful variant has had all deviations of that variant.
     fn note_progress(&mut self, variant: &Variant, execution: &Execution) -> io::Result<()> {
         let reached = match self.staged.missing {
-            None => return Ok(()),
+            None | Some(Missing::Fault(_)) => return Ok(()),
             Some(Missing::Race) => variant.placed,
             Some(Missing::Deviation(index)) => variant.placed.max(index),
         };

@@ -13,8 +13,10 @@ use delay_sim::wire::{Schedule, delay};
 
 fn stage(fake: Fake, budget: Budget, is_saved_failure: bool) -> (Staged, Vec<Schedule>) {
     let schedule = Schedule::new(Risk::excluded(&Risk::LATE, &settings()), 7, Vec::new());
-    let (incident, mut driver) =
-        (Incident { schedule, choices: Vec::new(), calls: Vec::new() }, Driver::new(fake, budget));
+    let (incident, mut driver) = (
+        Incident { schedule, choices: Vec::new(), calls: Vec::new(), messages: Vec::new() },
+        Driver::new(fake, budget),
+    );
     (incident.stage(&mut driver, &|_| Ok(is_saved_failure)).unwrap(), driver.runner.log)
 }
 

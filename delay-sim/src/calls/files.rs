@@ -205,6 +205,7 @@ impl Descriptor<'_> {
             // The write is durable once it has returned, but a crash can still tear it.
             self.sim.crash_point(Before::Sync(Some(file)));
             self.sim.files.disk.sync_range(file, start..start + written as u64);
+            self.sim.narrate_sync(Some(&descriptor_path(fd)));
         }
         written
     }

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     history::log::Offer,
     scheduler::Scheduler,
-    wire::{Branch, Effect, Fact, Fault, FaultPoint, Kind, Limits, Rule, Schedule, Site, Switch, mix, mix_bytes},
+    wire::{Act, Branch, Effect, Fact, Fault, FaultPoint, Kind, Limits, Rule, Schedule, Site, Switch, mix, mix_bytes},
 };
 use std::collections::BTreeMap;
 
@@ -108,7 +108,8 @@ impl FaultPoints {
         scheduler.spend_fault(Fault::Crash);
         // The end of a workload is at no line.
         let site = if before == Before::Output && site.caller == 0 { site } else { scheduler.user_site(site) };
-        scheduler.note(Kind::Deviation, site, 0, text);
+        scheduler.narrate_act(Act::Crash, host, site, || format!("{} crashes", hosts.name(host)));
+        scheduler.log(Kind::Deviation, site, 0, text);
         Some(alternative as usize - 1)
     }
 
@@ -120,7 +121,7 @@ impl FaultPoints {
         let state = self.fault_step(scheduler, Fault::Crash, site, "restart", (states - 1) as u8, [0; 2]);
         if state > 0 {
             scheduler.history.set_effect(Effect::Fault);
-            scheduler.note(Kind::Deviation, site, 0, "loses unsynced changes of the node".to_owned());
+            scheduler.log(Kind::Deviation, site, 0, "loses unsynced changes of the node".to_owned());
         }
         state as usize
     }

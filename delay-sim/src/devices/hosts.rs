@@ -3,7 +3,7 @@
 use crate::{
     kernel::{Endpoint, address_of},
     scheduler::{Process, Scheduler, Wait},
-    wire::{Fact, Fault, MILLISECOND, Rule, Site, TEST_HOST},
+    wire::{Act, Fact, Fault, MILLISECOND, Rule, Site, TEST_HOST},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -120,6 +120,7 @@ impl Hosts {
     /// The running thread, and all that it starts, belong to `host`.
     pub(crate) fn enter_node(&mut self, scheduler: &mut Scheduler, host: usize) {
         scheduler.me().host = host;
+        scheduler.narrate_act(Act::Start, host, Site::default(), String::new);
         self.finished.remove(&host);
     }
 

@@ -7,7 +7,7 @@ use super::hosts::Hosts;
 use crate::{
     kernel::{Barrier, Link},
     scheduler::{Scheduler, Wait},
-    wire::{Kind, Site},
+    wire::{Act, Kind, Site},
 };
 use std::collections::BTreeMap;
 
@@ -63,6 +63,25 @@ impl Outage {
         [begins, ends].map(|verb| format!("{subject} {verb}"))
     }
 
+    /// Tells a report of its beginning, or with [`Act::Recovery`] of its end.
+    fn narrate(&self, scheduler: &mut Scheduler, hosts: &Hosts, act: Act, source: Source, site: Site) {
+        let text = || self.sentences(hosts)[usize::from(act == Act::Recovery)].clone();
+        if source == Source::Script {
+            scheduler.note(Kind::Note, site, 0, text());
+        }
+        let Some(timeline) = scheduler.timeline() else { return };
+        let (act, link) = match self {
+            // The node itself tells of its start.
+            Self::Down(_) | Self::PoweredOff(_) if act == Act::Recovery => return,
+            Self::Down(node) | Self::PoweredOff(node) => (Act::Crash, (*node, *node)),
+            Self::Isolation(node) | Self::Pause(node) => (act, (*node, *node)),
+            _ => (act, self.links(0).first().copied().unwrap_or_default()),
+        };
+        // The call at which a random outage of the network begins has no part in that outage.
+        let is_at_call = source == Source::Script || act == Act::Crash || matches!(self, Self::Pause(_));
+        timeline.add(act, link, &text()).site = if is_at_call { site } else { Site::default() };
+    }
+
     pub(crate) fn keeps_down(&self, host: usize) -> bool {
         matches!(self, Self::Down(node) | Self::PoweredOff(node) if *node == host)
     }
@@ -93,8 +112,7 @@ impl Outages {
         site: Site,
     ) {
         if self.0.iter().all(|known| (&known.0, known.1) != (&outage, source)) {
-            let [text, _] = outage.sentences(hosts);
-            scheduler.note(Kind::Note, site, 0, text);
+            outage.narrate(scheduler, hosts, Act::Outage, source, site);
             self.0.push((outage, source));
             self.apply(scheduler, hosts);
         }
@@ -108,9 +126,8 @@ impl Outages {
         site: Site,
         is_over: impl Fn(&Outage, Source) -> bool,
     ) {
-        for (outage, _) in self.0.extract_if(.., |(outage, source)| is_over(outage, *source)) {
-            let [_, text] = outage.sentences(hosts);
-            scheduler.note(Kind::Note, site, 0, text);
+        for (outage, source) in self.0.extract_if(.., |(outage, source)| is_over(outage, *source)) {
+            outage.narrate(scheduler, hosts, Act::Recovery, source, site);
             if let Outage::Down(node) | Outage::PoweredOff(node) = outage {
                 scheduler.wake(1, |wait| *wait == Wait::Crash(node));
             }

@@ -6,7 +6,7 @@ use crate::{
     machine::frames,
     scheduler::{Wait, budgets::OutageLimits},
     turns::{Sim, crashes::Node},
-    wire::{Control, Fact, Fault, Kind, parse_fault},
+    wire::{Act, Control, Fact, Fault, Kind, parse_fault},
 };
 
 #[unsafe(no_mangle)]
@@ -32,6 +32,7 @@ impl Sim {
             (Control::EndWorkload, Some(host)) => return Node { sim: self, host }.end_workload(),
             (Control::Explore, _) => {
                 self.scheduler.facts.learn(Fact::SkipsSetUp, "");
+                self.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
                 self.scheduler.history.log.explore_from_here();
                 self.scheduler.budgets.applicable.clear();
                 self.devices.injector.iter_mut().for_each(Injector::end_set_up);
@@ -66,6 +67,7 @@ impl Sim {
             }
             (Control::Crash, Some(host)) => {
                 self.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {text}"));
+                self.scheduler.narrate_act(Act::Crash, host, frames::site(), || format!("{text} crashes"));
                 Node { sim: self, host }.restart();
             }
             (Control::AddNode, Some(_))

@@ -10,6 +10,7 @@ mod epoll;
 mod links;
 mod ports;
 mod tcp;
+pub(crate) mod timeline;
 mod timer;
 mod udp;
 
@@ -122,6 +123,8 @@ pub(crate) struct Kernel {
     /// The sockets for which the program has asked for any free port.
     pub(crate) seekers: Vec<usize>,
     pub(crate) links: Links,
+    /// Only a narrated execution has one.
+    pub(crate) timeline: Option<timeline::Timeline>,
     agenda: BTreeSet<(u64, Due)>,
     now: u64,
 }

@@ -8,6 +8,7 @@ use super::{
     links::{Link, Packet, UNTIL_LIFTED},
     ports::Endpoint,
 };
+use crate::wire::Fate;
 use std::{collections::VecDeque, mem};
 
 const SECOND: u64 = 1_000_000_000;
@@ -50,8 +51,17 @@ pub(super) enum Segment {
 }
 
 impl Segment {
+    fn bytes(&self) -> &[u8] {
+        if let Self::Bytes(bytes) = self { bytes } else { &[] }
+    }
+
     fn length(&self) -> usize {
-        if let Self::Bytes(bytes) = self { bytes.len() } else { 0 }
+        self.bytes().len()
+    }
+
+    /// The timeline has a reset only as the failure that the reset causes.
+    fn is_recorded(&self) -> bool {
+        !matches!(self, Self::Reset)
     }
 }
 
@@ -244,11 +254,17 @@ impl Kernel {
                 self.wake(Object::Socket(listener), IN);
             }
             None if answer != Answer::Silence => self.fail(socket, libc::ECONNREFUSED),
-            _ => drop(self.agenda.insert((self.now + (SECOND << tries), Due::Syn(socket, tries + 1)))),
+            _ => {
+                self.record_failure(socket, libc::EINPROGRESS);
+                self.agenda.insert((self.now + (SECOND << tries), Due::Syn(socket, tries + 1)));
+            }
         }
     }
 
     fn fail(&mut self, socket: usize, error: i32) {
+        if !self.stream(socket).is_orphan {
+            self.record_failure(socket, error);
+        }
         self.stream(socket).state = State::Done;
         self.sockets[socket].error = error;
         self.sockets[socket].shut(libc::SHUT_RDWR);
@@ -277,8 +293,11 @@ impl Kernel {
 
     /// Takes what fits of `bytes`. They do not arrive before `release`.
     pub(crate) fn send_bytes(&mut self, socket: usize, bytes: &[u8], release: u64) -> Result<usize, i32> {
+        let &mut Stream { state, other, .. } = self.stream(socket);
+        if state == State::Done && !bytes.is_empty() {
+            self.record_segment([socket, other], bytes, Fate::Unsent, false);
+        }
         self.sockets[socket].take_error()?;
-        let state = self.stream(socket).state;
         match state {
             State::Connecting => return Err(libc::EAGAIN),
             State::Connected if !self.sockets[socket].is_write_shut => {}
@@ -308,6 +327,7 @@ impl Kernel {
         let length = most.min(inbox.len());
         let bytes = inbox.range(..length).copied().collect();
         inbox.drain(..if peeks { 0 } else { length });
+        self.timeline.iter_mut().filter(|_| !peeks).for_each(|it| it.read(socket, length));
         if self.is_writable(other) && mem::take(&mut self.stream(other).was_full) {
             self.wake(Object::Socket(other), OUT);
         }
@@ -339,10 +359,14 @@ impl Kernel {
         let release = release.max(self.meet_cut(socket).unwrap_or(0));
         let (is_late, stream) = (release > self.now, self.stream(socket));
         stream.held_bytes += segment.length();
-        if !is_late && stream.held.is_empty() {
+        let (is_held, other) = (is_late || !stream.held.is_empty(), stream.other);
+        if segment.is_recorded() {
+            self.record_segment([socket, other], segment.bytes(), Fate::Pending, is_held);
+        }
+        if !is_held {
             return self.launch_segment(socket, segment);
         }
-        stream.held.push_back(segment);
+        self.stream(socket).held.push_back(segment);
         self.agenda.extend((is_late && release != UNTIL_LIFTED).then_some((release, Due::Release(socket))));
     }
 
@@ -382,11 +406,14 @@ impl Kernel {
     pub(super) fn land_segment(&mut self, sender: usize, segment: Segment) {
         let stream = self.stream(sender);
         stream.held_bytes = stream.held_bytes.saturating_sub(segment.length());
-        let other = stream.other;
+        let (other, is_recorded, length) = (stream.other, segment.is_recorded(), segment.length());
+        let expected = self.available(other) + length;
         // The sender may have been disconnected for a new attempt while the segment was on its way.
-        if matches!(stream.state, State::Connected | State::Done) {
+        if matches!(self.stream(sender).state, State::Connected | State::Done) {
             self.arrive(other, segment);
         }
+        let receiver = (self.available(other) == expected).then_some(other);
+        self.timeline.iter_mut().filter(|_| is_recorded).for_each(|it| it.land_next(sender, receiver));
     }
 
     fn answer_with_reset(&mut self, socket: usize) {
@@ -407,6 +434,8 @@ impl Kernel {
             {
                 continue;
             }
+            let unsent = self.stream(socket).held.iter().filter(|it| it.is_recorded()).count();
+            self.timeline.iter_mut().for_each(|it| it.discard(socket, unsent));
             let stream = self.stream(socket);
             (stream.state, stream.is_forgotten, stream.held) = (State::Done, true, VecDeque::new());
             let other = stream.other;

@@ -5,6 +5,7 @@ use super::{
     links::{Barrier, Packet},
     ports::Endpoint,
 };
+use crate::wire::Fate;
 use std::net::SocketAddr;
 
 /// What an IP packet has room for.
@@ -27,6 +28,8 @@ pub(super) struct Addressed {
     to: Endpoint,
     bytes: Vec<u8>,
     class: i32,
+    /// Its index in the timeline, if there is one.
+    index: usize,
 }
 
 impl Kernel {
@@ -60,8 +63,15 @@ impl Kernel {
             return Err(libc::EPIPE);
         }
         let from = me.source(to);
+        let record = |kernel: &mut Self, fate| {
+            kernel.timeline.as_mut().map_or(0, |it| it.send((from.host, to.host), to.address.port(), bytes, fate))
+        };
+        if delays.is_empty() {
+            record(self, Fate::Lost);
+        }
         for delay in delays {
-            self.route_datagram(Addressed { from, to, bytes: bytes.to_vec(), class }, *delay);
+            let index = record(self, Fate::Pending);
+            self.route_datagram(Addressed { from, to, bytes: bytes.to_vec(), class, index }, *delay);
         }
         Ok(bytes.len())
     }
@@ -69,6 +79,7 @@ impl Kernel {
     pub(super) fn route_datagram(&mut self, datagram: Addressed, delay: u64) {
         let link = (datagram.from.host, datagram.to.host);
         if self.barrier(link).is_some() {
+            self.timeline.iter_mut().for_each(|it| it.activities[datagram.index].is_held = true);
             // A datagram that is sent into a cut does not get here, but one that was held before the cut does.
             return self.links.held_datagrams.push(datagram);
         }
@@ -76,8 +87,10 @@ impl Kernel {
         self.launch(Packet::Datagram(datagram), arrival);
     }
 
-    pub(super) fn land_datagram(&mut self, Addressed { from, to, bytes, class }: Addressed) {
-        if let Some(receiver) = self.receiver(false, from, to) {
+    pub(super) fn land_datagram(&mut self, Addressed { from, to, bytes, class, index }: Addressed) {
+        let receiver = self.receiver(false, from, to);
+        self.timeline.iter_mut().for_each(|it| it.land(index, receiver));
+        if let Some(receiver) = receiver {
             let datagram = Datagram { bytes, from: from.address, to: to.address, class, time: self.now };
             self.sockets[receiver].datagrams.push_back(datagram);
             self.wake(Object::Socket(receiver), IN);
@@ -93,6 +106,11 @@ impl Kernel {
     pub(crate) fn receive_datagram(&mut self, socket: usize, peeks: bool) -> Result<Datagram, i32> {
         let me = &mut self.sockets[socket];
         me.take_error()?;
+        if let Some(timeline) = &mut self.timeline
+            && let Some(next) = me.datagrams.front().filter(|_| !peeks)
+        {
+            timeline.read(socket, next.bytes.len());
+        }
         if peeks { me.datagrams.front().cloned() } else { me.datagrams.pop_front() }.ok_or(libc::EAGAIN)
     }
 }

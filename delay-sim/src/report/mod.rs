@@ -1,6 +1,7 @@
 //! Turns a finished execution into its answer: the events for a report, or the deviations that the search may try next.
 
 mod branches;
+mod nodes;
 mod offers;
 #[cfg(test)]
 mod tests;
@@ -35,6 +36,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> Vec<R
     } else {
         Offers::new(scheduler).offers()
     };
+    nodes::tell_of_nodes(scheduler, &devices.hosts, &mut replies);
     replies.extend(devices.race.race_replies(scheduler));
     replies.extend(scheduler.delays.sweep.done.iter().copied().map(Reply::Swept));
     replies.extend(scheduler.history.taken.iter().cloned().map(Reply::Taken));

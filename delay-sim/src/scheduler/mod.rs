@@ -210,7 +210,9 @@ pub(crate) struct Scheduler {
 
 impl Scheduler {
     pub(crate) fn new(schedule: Schedule, limits: Limits, functions: &'static Functions) -> Self {
-        let (current, body, steps, cut_at, threads, kinds, blocked, clock, kernel, facts) = Default::default();
+        let (current, body, steps, cut_at, threads, kinds, blocked, clock, facts) = Default::default();
+        let mut kernel = Kernel::default();
+        kernel.timeline = (limits.is_narrated && schedule.settings.follows(Rule::Timeline)).then(Default::default);
         Self {
             queue: Queue::new(schedule.settings.explorer),
             delays: Delays { sweep: Sweep::new(&schedule.sweep), ..Delays::default() },
@@ -244,6 +246,7 @@ impl Scheduler {
 
     /// The kernel, brought up to the present.
     pub(crate) fn kernel_now(&mut self) -> &mut Kernel {
+        self.timeline();
         self.kernel.advance(self.clock.now());
         &mut self.kernel
     }

@@ -6,10 +6,27 @@ use crate::{
         Who,
         log::{ENTRIES_WHOLE, Entry, Log, PANICS_MAX, THINNING},
     },
-    wire::{Addresses, Deviation, Fault, Kind, ServerExchange, Site},
+    kernel::timeline::Timeline,
+    wire::{Act, Addresses, Deviation, Fault, Kind, ServerExchange, Site},
 };
 
 impl Scheduler {
+    /// The timeline of a narrated execution, brought up to the present call.
+    pub(crate) fn timeline(&mut self) -> Option<&mut Timeline> {
+        self.kernel.timeline.as_ref()?;
+        let me = &self.processes[self.current];
+        let (site, timeline) = (self.user_site(me.site), self.kernel.timeline.as_mut()?);
+        timeline.move_to(self.steps, self.clock.now(), site, me.origin.stack);
+        Some(timeline)
+    }
+
+    /// Adds an activity of one `host` to the timeline, if there is one.
+    pub(crate) fn narrate_act(&mut self, act: Act, host: usize, site: Site, text: impl FnOnce() -> String) {
+        if let Some(timeline) = self.timeline() {
+            timeline.add(act, (host, host), &text()).site = site;
+        }
+    }
+
     /// The next events of the running process come from these calls.
     pub(crate) fn set_stack(&mut self, Addresses(stack): Addresses) {
         self.me().origin = self.history.origins.at(self.current, stack);
@@ -85,6 +102,24 @@ impl Scheduler {
 
     /// Logs an event of the running process that is not a step.
     pub(crate) fn note(&mut self, kind: Kind, site: Site, address: usize, text: String) {
+        let act = match kind {
+            Kind::Deviation => Some(Act::Deviation),
+            Kind::Panic => Some(Act::Panic),
+            Kind::Fires => Some(Act::Timer),
+            _ => None,
+        };
+        let host = self.me().host;
+        if let Some(act) = act
+            && let Some(timeline) = self.timeline()
+        {
+            let activity = timeline.add(act, (host, host), &text);
+            (activity.site, activity.source) = (site, address);
+        }
+        self.log(kind, site, address, text);
+    }
+
+    /// The same, without an entry in the timeline.
+    pub(crate) fn log(&mut self, kind: Kind, site: Site, address: usize, text: String) {
         let (step, process, nth) = (self.steps, self.current as u32, self.me().steps);
         let origin = self.me().origin;
         let Log { entries, texts, panics: Addresses(panics), .. } = &mut self.history.log;

@@ -27,6 +27,8 @@ named! {
         /// It pauses tokio's clock, which only `current_thread` can do.
         PausesTime = "pauses-time",
         HasNodes = "has-nodes",
+        /// The names of the hosts, each with a tab after it. Only an execution with a timeline says this.
+        Hosts = "hosts",
         /// The runtime of the test's function has run a task on that function's thread.
         BodyRunsTasks = "body-runs-tasks",
         /// It has sent or connected to a simulated socket.

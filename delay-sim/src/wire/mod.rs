@@ -13,6 +13,7 @@ pub mod revision;
 mod schedule;
 mod settings;
 mod stream;
+mod timeline;
 
 pub use code::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site};
 pub use control::{Control, Script};
@@ -27,6 +28,7 @@ pub use revision::{REVISION, Rule};
 pub use schedule::{Deviation, ForcedSelect, Label, Limits, Pace, Schedule, Visit, delay};
 pub use settings::{Explorer, Fault, Settings, Switch, parse_fault};
 pub use stream::Stream;
+pub use timeline::{Act, Activity, Fate};
 
 /// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.
 pub const MAP_ENV: &str = "CARGO_DELAY_SIM_MAP";

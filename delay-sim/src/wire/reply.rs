@@ -4,6 +4,7 @@ use super::{
     code::{Addresses, Site},
     facts::Fact,
     schedule::{Deviation, Label},
+    timeline::Activity,
 };
 use crate::{
     scenario::{Call, Callable},
@@ -213,6 +214,7 @@ pub enum Reply {
     Swept(u64),
     Taken(Taken),
     Event(Event),
+    Activity(Activity),
     /// The calls that have led to some events, innermost first.
     Stack(Addresses),
     Callable(Callable),
@@ -230,6 +232,7 @@ impl fmt::Display for Reply {
             Self::Swept(swept) => write!(f, "swept {swept}"),
             Self::Taken(taken) => write!(f, "taken {taken}"),
             Self::Event(event) => write!(f, "event {event}"),
+            Self::Activity(activity) => write!(f, "activity {activity}"),
             Self::Stack(stack) => write!(f, "stack {stack}"),
             Self::Callable(callable) => write!(f, "callable {callable}"),
             Self::Call(call) => write!(f, "call {call}"),
@@ -248,6 +251,7 @@ impl Reply {
             ("swept", rest) => Self::Swept(rest.parse().ok()?),
             ("taken", rest) => Self::Taken(rest.parse().ok()?),
             ("event", rest) => Self::Event(rest.parse().ok()?),
+            ("activity", rest) => Self::Activity(rest.parse().ok()?),
             ("stack", rest) => Self::Stack(rest.parse().ok()?),
             ("callable", rest) => Self::Callable(rest.parse().ok()?),
             ("call", rest) => Self::Call(rest.parse().ok()?),

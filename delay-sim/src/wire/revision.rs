@@ -52,6 +52,8 @@ pub enum Rule {
     SuspectedGuards,
     /// The events of a pin are worded as in a report of this release. Those of an older pin are left as they are.
     PresentWording,
+    /// Reports and traces have a timeline of the hosts, and name a task after its node. Before, they knew only tasks.
+    Timeline,
     /// A crash can lose any unsynced block, length or name. Before, it was [`crash_whole_file`] for each file.
     PowerCuts,
     /// Calls such as `pwrite`, `openat` and `renameat` are steps, also by their numbers. Before, they were passed on.
@@ -91,7 +93,7 @@ impl Rule {
             | Self::TemporaryFiles
             | Self::RequestTime
             | Self::LateChildren => 4,
-            Self::EndAfterPanic => 5,
+            Self::Timeline | Self::EndAfterPanic => 5,
         }
     }
 }

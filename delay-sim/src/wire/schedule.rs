@@ -2,7 +2,7 @@
 
 use super::{
     hash::mix_bytes,
-    incident::Draw,
+    incident::{Draw, Incident, Injection},
     settings::{Settings, Switch},
 };
 use crate::{
@@ -142,6 +142,20 @@ impl Schedule {
     #[must_use]
     pub fn with(&self, switch: Switch) -> Self {
         Self { settings: self.settings.with(switch), ..self.clone() }
+    }
+
+    /// The faults of its incident, if it has one.
+    pub fn injections(&self) -> &[Injection] {
+        self.settings.incident.as_ref().map_or(&[], |incident| &incident.0)
+    }
+
+    /// The same schedule with another incident.
+    #[must_use]
+    pub fn with_injections(&self, injections: &[Injection]) -> Self {
+        Self {
+            settings: Settings { incident: Some(Incident(injections.to_vec())), ..self.settings.clone() },
+            ..self.clone()
+        }
     }
 
     /// The line that asks for this execution.

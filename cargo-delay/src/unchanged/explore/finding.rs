@@ -12,15 +12,16 @@ use delay_driver::{
     execution::Execution,
     minimise::{Finding, confirm},
     races::pair_name,
+    risk::Risk,
 };
 use delay_formats::{
     numbers::count,
     protocol::{self, Event, Verdict, quoted, suggested},
 };
-use delay_sim::wire::{Fact, Schedule};
+use delay_sim::wire::{Disruption, Fact, Injection, Schedule};
 use std::{collections::BTreeSet, io, path::Path};
 
-/// With the test's result and the heading, a report of this many rows fits a screen of 50.
+/// With the test's result and the heading, a report of this many rows fits a screen of 50. A timeline comes on top of that.
 const REPORT_ROWS: usize = 46;
 
 /// `--all-findings` ends the search of a test after this many distinct failures, or this many that were known after all.
@@ -28,6 +29,16 @@ const FAILURES_MAX: usize = 10;
 
 /// The origin of a finding that the user has kept already.
 pub(super) const FOUND_BY_A_PIN: &str = "found by a pin";
+
+/// A line with the least limits that allow these `faults`.
+fn limits_to_state(faults: &[Injection]) -> String {
+    let (latencies, outages): (Vec<_>, Vec<_>) = faults.iter().partition(|it| it.disruption == Disruption::Latency);
+    let longest = outages.iter().map(|it| it.lasts).max().unwrap_or(0);
+    let latency = latencies.iter().map(|it| it.amount).max().unwrap_or(0);
+    format!(
+        "This incident is a failure of a test that calls `limit_outages(Duration::from_millis({longest}), Duration::from_millis({latency}))`.\n"
+    )
+}
 
 impl Session<'_> {
     /// Ends the test with a failing schedule that is not minimised yet, and needs no risk.
@@ -171,7 +182,7 @@ impl Session<'_> {
         parts.extend((!advice.is_empty()).then(|| advice.join("\n")));
         let keep = if found.origin == FOUND_BY_A_PIN { String::new() } else { format!("\nkeep it with:   {pin}") };
         parts.push(format!("replay it with: {replay}{keep}"));
-        let mut page = story.report(&found.schedule, passing.as_ref().map(|(_, why)| why));
+        let mut page = story.report(&found.schedule, passing.as_ref().map(|(_, why)| why), REPORT_ROWS);
         for part in &parts {
             page.push_paragraph(part);
         }
@@ -217,8 +228,9 @@ impl Session<'_> {
             let lines = settings_file::lines_to_accept_races(&[&pair]);
             return format!("{denial} To accept it, use `--accept-risks`, or add to {file}:\n{lines}");
         }
+        let limits = if risk == Risk::Outages { limits_to_state(found.schedule.injections()) } else { String::new() };
         format!(
-            "{denial} To accept it, use `--without {risk}` or `--accept-risks`, or add to {file}:\n{}",
+            "{limits}{denial} To accept it, use `--without {risk}` or `--accept-risks`, or add to {file}:\n{}",
             lines(&format!("accept = [\"{risk}\"]"))
         )
     }

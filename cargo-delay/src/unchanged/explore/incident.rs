@@ -2,7 +2,7 @@
 
 use super::{
     session::Session,
-    story::{Story, calls_in_title},
+    story::{Story, calls_in_title, fault_name, saved_messages},
 };
 use delay_driver::{
     execution::Execution,
@@ -14,7 +14,7 @@ use delay_formats::{
 };
 use delay_sim::{
     scenario::{CALLER, Scenario},
-    wire::{Deviation, Label, MAIN, Pace, Schedule, Settings, Switch},
+    wire::{Deviation, Label, MAIN, Pace, Schedule, Settings, Switch, TEST_HOST},
 };
 use std::{collections::BTreeSet, io};
 
@@ -53,6 +53,7 @@ pub(super) fn incident_of(trace: &Trace) -> io::Result<Incident> {
         |it: &trace::Deviation| it.process.split_once(BEFORE_LABEL).is_some_and(|it| it.1.starts_with("within "));
     Ok(Incident {
         calls: settings.scenario.as_ref().map_or_else(Vec::new, |scenario| racing_calls(trace, scenario)),
+        messages: saved_messages(trace),
         choices: trace.schedule.iter().filter(|it| is_choice(it)).map(|it| deviation_of(it).label).collect(),
         schedule: Schedule::new(settings, trace.seed, trace.schedule.iter().map(deviation_of).collect()),
     })
@@ -107,6 +108,15 @@ impl Session<'_> {
                 [] => ("the race".to_owned(), false),
                 calls => (format!("the race of {}", calls.join(" and ")), false),
             },
+            Missing::Fault(index) => {
+                let fault = incident_of(trace)?.schedule.injections()[index].clone();
+                let name = if fault.lasts > 0 {
+                    format!("{} for {} ms", fault_name(&fault), fault.lasts)
+                } else {
+                    fault_name(&fault)
+                };
+                (name, fault.host != TEST_HOST && execution.hosts().contains(&fault.host))
+            }
             Missing::Deviation(index) => {
                 let Deviation { process, label, .. } = deviation_of(&trace.schedule[index]);
                 let mut steps = execution.events.iter().filter(|it| it.visit > 0 && it.site.own != 0);

@@ -61,7 +61,7 @@ impl Session<'_> {
             lasso: None,
             dead_end: None,
             schedule: deviations,
-            events: story.saved_notes(&[]).into_iter().map(line).collect(),
+            events: story.trace_notes().into_iter().map(line).collect(),
         }
     }
 
@@ -130,6 +130,11 @@ impl Session<'_> {
             (ReplayOutcome::AsRecorded, story.title())
         } else if now.schedule.len() < schedule.deviations.len() {
             (ReplayOutcome::Diverged, format!("{DIVERGED}; without them: {}", story.title()))
+        } else if story.execution.injections().len() < schedule.injections().len() {
+            (
+                ReplayOutcome::Diverged,
+                format!("some faults of the incident no longer happen; without them: {}", story.title()),
+            )
         } else {
             (ReplayOutcome::VerdictDiffers, story.title())
         };
@@ -138,7 +143,12 @@ impl Session<'_> {
             seen = format!("{seen}\n{note}");
         }
         let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
-        Replayed { outcome, recorded, seen, report: story.report(schedule, None).fit(REPLAY_ROWS).join("\n") }
+        Replayed {
+            outcome,
+            recorded,
+            seen,
+            report: story.report(schedule, None, REPLAY_ROWS).fit(REPLAY_ROWS).join("\n"),
+        }
     }
 
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {

@@ -105,6 +105,13 @@ pub(crate) struct Image {
 }
 
 impl Image {
+    pub(crate) fn byte(&self, offset: u64) -> u8 {
+        self.blocks
+            .get(&(offset / BLOCK_BYTES))
+            .and_then(|it| it.get((offset % BLOCK_BYTES) as usize))
+            .map_or(0, |it| *it)
+    }
+
     /// Some bytes of the block with this `index`, without trailing zeros.
     fn part(&self, index: u64, bytes: Range<u64>) -> &[u8] {
         let block = self.blocks.get(&index).map_or(&[][..], Vec::as_slice);

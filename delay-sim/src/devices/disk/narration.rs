@@ -61,6 +61,9 @@ impl Crash {
                 _ => format!("the new length and {lost_sectors} of {sectors} {unit} of "),
             };
             let stack = mem::replace(&mut scheduler.me().origin.stack, call.stack);
+            if let Some(timeline) = scheduler.timeline().filter(|_| !fate.is_kept()) {
+                timeline.lose(call.host, &part, &call.text).site = call.site;
+            }
             scheduler.note(if fate.is_kept() { Kind::Kept } else { Kind::Lost }, call.site, 0, part + &call.text);
             scheduler.me().origin.stack = stack;
         }

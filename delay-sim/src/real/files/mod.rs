@@ -16,12 +16,14 @@ use crate::{
         disk::{Call, Cell, Disk, Edit, Inode, Value},
         fault_points::FaultPoints,
     },
+    kernel::timeline::BYTES_KEPT,
     machine::{
         errno::{errno, fail, set_errno},
         frames,
     },
+    scenario::Text,
     scheduler::Scheduler,
-    wire::{Fault, Rule, Settings},
+    wire::{Act, Fault, Rule, Settings},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
@@ -78,7 +80,7 @@ fn opened_path(path: &Path) -> Option<PathBuf> {
 }
 
 /// The last part of a path, as a report shows it. The rest is often a temporary directory with a random name.
-fn shown(path: &Path) -> String {
+pub(crate) fn shown(path: &Path) -> String {
     let target = opened_path(path);
     let name = target.as_deref().unwrap_or(path).file_name().unwrap_or_default().to_string_lossy();
     format!("`{}`", name.trim_end_matches(" (deleted)").escape_debug())
@@ -120,7 +122,7 @@ impl Files {
     /// Makes a `call` that may change these `bytes` of the file at `path`, and its length. `action` begins the call's description.
     pub(crate) fn change_contents<T>(
         &mut self,
-        scheduler: &Scheduler,
+        scheduler: &mut Scheduler,
         path: &Path,
         bytes: Range<u64>,
         action: impl FnOnce(&T) -> String,
@@ -132,11 +134,22 @@ impl Files {
         let inodes = &mut self.inodes;
         let before = inodes.hold_known(path, &metadata).and_then(|file| Ok((file, inodes.image(file, bytes.clone())?)));
         let (result, errno) = (call(), errno());
-        let images = before.and_then(|(file, before)| Ok((file, before, self.inodes.image(file, bytes)?)));
+        let images = before.and_then(|(file, before)| Ok((file, before, self.inodes.image(file, bytes.clone())?)));
         if let Some((file, before, after)) = self.or_obstruct(scheduler, images) {
             let call = present_call(scheduler, || {
                 [format!("{} {}", action(&result), shown(path)), format!("the file {}", shown(path))]
             });
+            if let Some(timeline) = scheduler.timeline() {
+                let change = timeline.add(Act::Change, (call.host, call.host), &call.text);
+                // A range without an end is that of a truncation.
+                let length = if bytes.end == WHOLE.end {
+                    0
+                } else {
+                    bytes.end.min(after.length).saturating_sub(bytes.start) as usize
+                };
+                let written: Vec<u8> = bytes.take(length.min(BYTES_KEPT)).map(|at| after.byte(at)).collect();
+                (change.length, change.bytes) = (length, Text::of_bytes(&written));
+            }
             self.mappings.update(file, &before, &after);
             self.disk.change_contents(call, file, &before, &after);
         }
@@ -189,6 +202,7 @@ impl Files {
                     format!("the directory of {}", names[names.len() - 1]),
                 ]
             });
+            scheduler.narrate_act(Act::Change, host, call.site, || call.text.clone());
             self.disk.change_names(call, edits);
         }
         if host == 0 {

@@ -96,19 +96,23 @@ impl<'a> Calls<'a> {
 
     /// An event that is no operation may have the stack of another call. Its call is then read from its site alone.
     pub(super) fn of(&self, event: &Event) -> Rc<Call> {
+        self.at(event.stack, event.site, event.kind == Kind::Fires)
+    }
+
+    /// The call at `site`, with the stack of this `number`. That stack always belongs to the call if a timer `fires`.
+    pub(super) fn at(&self, number: u32, site: Site, fires: bool) -> Rc<Call> {
         let read = || {
-            let (stack, site) = (self.execution.stack(event), event.site);
+            let stack = self.execution.numbered_stack(number);
             let mut of_site: Vec<u32> =
                 [site.callee, site.caller, site.own].into_iter().filter(|it| *it != 0).collect();
             of_site.dedup();
-            let is_own_stack =
-                event.kind == Kind::Fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
+            let is_own_stack = fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
             let mut call = Call::of(&self.names, if is_own_stack { stack } else { &of_site });
             let has_one_line = |frame: &Frame| self.lines.get(&frame.symbol).is_some_and(|lines| lines.len() == 1);
             call.is_in_wrapper = matches!(&call.library[..], [inner, _, ..] if has_one_line(inner));
             Rc::new(call)
         };
-        Rc::clone(self.known.borrow_mut().entry((event.stack, event.site)).or_insert_with(read))
+        Rc::clone(self.known.borrow_mut().entry((number, site)).or_insert_with(read))
     }
 }
 

@@ -5,19 +5,27 @@ use super::{
     page::Page,
     places::{Within, first_line, place},
 };
-use delay_sim::wire::{Event, Kind};
+use delay_sim::wire::{Disruption, Event, Kind};
 use std::collections::{HashMap, HashSet};
 
 /// Each further row of one kind ranks this far behind the one before.
 const ROW_RANKS: usize = 3;
+
+/// Begins the remark on a crash that has kept all changes.
+const NO_LOSS: &str = "nothing is lost";
 
 impl Story<'_> {
     pub(super) fn push_disk(&self, page: &mut Page) {
         let events = self.execution.events.iter();
         let events: Vec<&Event> = events.filter(|it| matches!(it.kind, Kind::Lost | Kind::Kept | Kind::Disk)).collect();
         let states: Vec<_> = events.chunk_by(|a, b| a.step == b.step).collect();
+        let has_power_cut = self.injections().iter().any(|it| it.disruption == Disruption::PowerCut);
         for (later_states, state) in (0..states.len()).rev().zip(&states) {
-            let when = if states.len() > 1 { format!(" at step {}", state[0].step) } else { String::new() };
+            let when = match self.crash_at(state[0].step) {
+                Some(crash) => format!(" {crash}"),
+                None if states.len() > 1 => format!(" at step {}", state[0].step),
+                None => String::new(),
+            };
             let first_rank = later_states * ROW_RANKS;
             page.push(&format!("\non the disk{when}:"), first_rank);
             let (mut counts, mut stacks) = (HashMap::new(), HashSet::new());
@@ -33,7 +41,9 @@ impl Story<'_> {
                 let (call, rank) = (self.calls.of(event), first_rank + nth * ROW_RANKS);
                 let within = Within::of(event, &call);
                 let at = place(&self.names, first_line(&call.own), within.as_slice()).map(|it| format!(", at {it}"));
-                page.push(&format!("  {fate}{}{}", event.text, at.unwrap_or_default()), rank);
+                // The failure may need the silence of a power cut, whatever the disk has kept.
+                let text = if has_power_cut && event.text.starts_with(NO_LOSS) { NO_LOSS } else { &event.text };
+                page.push(&format!("  {fate}{text}{}", at.unwrap_or_default()), rank);
                 if let Some(within) = within.filter(|_| stacks.insert(event.stack)) {
                     page.push_callers(6, within.frames(), &[], rank);
                 }

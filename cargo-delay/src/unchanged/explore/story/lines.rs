@@ -15,7 +15,7 @@ use crate::unchanged::{
 };
 use delay_driver::execution::Execution;
 use delay_formats::{numbers::count, trace::action::Action};
-use delay_sim::wire::{Event, FILES, Fact, Kind};
+use delay_sim::wire::{Act, Event, FILES, Fact, Kind};
 use std::{collections::HashMap, rc::Rc};
 
 /// A line names at most this many places in a dependency.
@@ -106,7 +106,7 @@ pub(super) fn lines<'a>(names: &Names, calls: &Calls<'_>, execution: &Execution,
     for line in lines[..set_up].iter_mut().filter(|line| line.weight == Weight::Direct && line.lock.is_none()) {
         line.weight = Weight::Context;
     }
-    if execution.has(Fact::Crashes) {
+    if execution.has(Fact::Crashes) || execution.timeline.iter().any(|it| it.act == Act::Crash) {
         show_last_file_call(&mut lines, calls);
     }
     lines

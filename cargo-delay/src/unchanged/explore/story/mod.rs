@@ -14,6 +14,7 @@ mod page;
 mod places;
 mod report;
 mod requests;
+mod timeline;
 mod violation;
 mod waits;
 pub(super) mod why;
@@ -26,6 +27,7 @@ use delay_sim::wire::{Effect, Event, Fact, Kind, MAIN, Taken};
 use lines::{Line, Weight};
 pub(super) use outcome::calls_in_title;
 use std::{collections::HashMap, rc::Rc};
+pub(super) use timeline::{fault_name, saved_messages};
 
 /// Begins a line of the violation, so that a trace holds it. The values may be secrets, and are not told.
 pub(super) const NEEDS_VARIABLES: &str = "  note: a replay may need the same values of these environment variables:";
@@ -43,6 +45,8 @@ pub(super) struct Story<'a> {
     pub(super) saved_violation: Vec<String>,
     /// The test has a server, so its messages may hold passwords or the server's data.
     may_hold_secrets: bool,
+    /// Reports and diagrams show what was sent and written. No trace does.
+    shows_bytes: bool,
     lines: Vec<Line<'a>>,
     /// The numbers of the locks by their addresses, from 1.
     locks: HashMap<usize, usize>,
@@ -87,6 +91,7 @@ impl<'a> Story<'a> {
             violation: Vec::new(),
             saved_violation: Vec::new(),
             may_hold_secrets,
+            shows_bytes: !may_hold_secrets,
             lines,
             locks,
         };
@@ -115,17 +120,27 @@ impl<'a> Story<'a> {
         let story = |usual, may_hold_secrets| Self::of(Rc::clone(names), execution, &panics[..usual], may_hold_secrets);
         let mut stories = (0..=panics.len()).flat_map(|usual| [story(usual, true), story(usual, uses_server)]);
         let is_titled = |story: &Self| story.has_title(title, str::to_owned);
-        stories.find(is_titled).unwrap_or_else(|| story(0, uses_server || has_servers))
+        let story = stories.find(is_titled).unwrap_or_else(|| story(0, uses_server || has_servers));
+        Self { shows_bytes: !uses_server && !has_servers, ..story }
     }
 
     /// What this story has in common with those of other tests that fail for the same reason: the lines of its deviations, and that of
-    /// its first panic unless that lies in the function of the `test`. There is nothing to compare without any of these.
+    /// its first panic unless that lies in the function of the `test`. There is nothing to compare without any of these, or
+    /// after an outage, whose effects come from no one line.
     pub(super) fn cause(&self, test: &str) -> Option<String> {
         let is_in_test = |line: &Line<'_>| self.names.frame(line.event.site.caller).symbol.contains(test);
         let panic = self.lines.iter().find(|line| line.event.kind == Kind::Panic).filter(|line| !is_in_test(line));
         let deviations = self.lines.iter().filter(|line| line.event.kind == Kind::Deviation);
         let places: Option<Vec<String>> = deviations.chain(panic).map(|line| self.place(line)).collect();
-        Some(places?.join(", ")).filter(|places| !places.is_empty())
+        Some(places?.join(", ")).filter(|places| !places.is_empty() && !self.has_outage())
+    }
+
+    /// Such as "2 faults", for the deviations or the incident.
+    fn departures(&self) -> String {
+        match self.injections().len() {
+            0 => deviations(&self.execution.taken),
+            faults => count(faults as u64, "fault"),
+        }
     }
 
     pub(super) fn title(&self) -> String {

@@ -1,11 +1,12 @@
 //! The lines of a story as events with their text and place, for reports, traces and diagrams.
 
 use super::{
-    Story, causes, deviations,
+    Story, causes,
     lines::{Line, Weight},
     page::Page,
     places::{first_line, place},
     requests::{self, is_request},
+    timeline::DIAGRAM_COLUMNS,
     why::Why,
 };
 use delay_formats::trace::{
@@ -49,9 +50,20 @@ impl Story<'_> {
         Note { step: event.step.into(), process, text, place: self.place(line), ..Note::default() }
     }
 
-    /// All visible lines.
+    /// All visible lines, and the timeline.
     pub(crate) fn notes(&self) -> Vec<Note> {
-        self.lines.iter().filter(|line| line.weight > Weight::Hidden).map(|line| self.note(line)).collect()
+        let mut notes: Vec<_> =
+            self.lines.iter().filter(|line| line.weight > Weight::Hidden).map(|line| self.note(line)).collect();
+        if !self.execution.timeline.is_empty() {
+            notes.extend(self.timeline_notes(None));
+            notes.sort_by_key(|note| note.step);
+        }
+        notes
+    }
+
+    /// The events of a trace. They hold no bytes that were sent or written.
+    pub(crate) fn trace_notes(&self) -> Vec<Note> {
+        if self.is_about_faults() { self.timeline_notes(None) } else { self.saved_notes(&[]) }
     }
 
     /// The index and the rank of each line that can be shown. The `differences` come first, even if they are hidden otherwise.
@@ -61,7 +73,7 @@ impl Story<'_> {
     }
 
     /// The lines that say the most, without any message that may hold secrets.
-    pub(crate) fn saved_notes(&self, differences: &[usize]) -> Vec<Note> {
+    fn saved_notes(&self, differences: &[usize]) -> Vec<Note> {
         let note = |(at, _): (usize, usize)| {
             let (line, mut note) = (&self.lines[at], self.note(&self.lines[at]));
             let (event, exchange) = (line.event, &line.event.exchange);
@@ -92,12 +104,18 @@ impl Story<'_> {
         self.push_waits(&mut header);
         self.push_disk(&mut header);
         header.push_summary();
+        let events = |story: &Self, differences: &[usize]| {
+            if self.is_about_faults() {
+                story.timeline_notes(Some(DIAGRAM_COLUMNS))
+            } else {
+                story.saved_notes(differences)
+            }
+        };
         Notes {
             violation: header.fit(HEADER_ROWS_MAX),
-            events: self.saved_notes(passing.map_or(&[], |(_, why)| &why.failing)),
-            deviations: Some(deviations(&self.execution.taken)),
-            passing: passing
-                .map(|(story, why)| Passing { why: why.rows.clone(), events: story.saved_notes(&why.passing) }),
+            events: events(self, passing.map_or(&[], |(_, why)| &why.failing)),
+            deviations: Some(self.departures()),
+            passing: passing.map(|(story, why)| Passing { why: why.rows.clone(), events: events(story, &why.passing) }),
             ..Notes::bare(trace)
         }
     }

@@ -8,6 +8,9 @@ use std::rc::Rc;
 /// A row with a lower rank is shown even if the report does not fit.
 const RANKS_KEPT: usize = 6;
 
+/// A row with this rank or a higher one only counts as left out.
+pub(super) const NEVER_SHOWN: usize = usize::MAX / 2;
+
 /// The first caller of a line ranks this far behind that line, and each further one this far behind the one before.
 const CALLER_RANKS: usize = 4;
 
@@ -20,6 +23,8 @@ pub(crate) struct Page {
     rows: Vec<(String, usize)>,
     /// The index at which the page says how many rows are left out.
     summary: usize,
+    /// How many rows do not count towards the limit.
+    extra: usize,
 }
 
 impl Page {
@@ -31,6 +36,12 @@ impl Page {
     /// Adds an empty row and `text`, which is never left out.
     pub(crate) fn push_paragraph(&mut self, text: &str) {
         self.push(&format!("\n{text}"), 0);
+    }
+
+    /// Adds `text` without taking room from any other row.
+    pub(super) fn push_extra(&mut self, text: &str) {
+        self.extra += text.split('\n').count();
+        self.push(text, 0);
     }
 
     /// Adds the calls that have led to a row of this `rank`, in a `library` and in the user's `own` code. The row itself
@@ -49,10 +60,11 @@ impl Page {
 
     /// The rows that fit into this many.
     pub(crate) fn fit(self, most: usize) -> Vec<String> {
-        let Self { mut rows, summary } = self;
+        let Self { mut rows, summary, extra } = self;
+        let most = most + extra;
         let mut ranks: Vec<usize> = rows.iter().map(|(_, rank)| *rank).collect();
         ranks.sort_unstable();
-        let limit = if rows.len() > most { ranks[most - 1].max(RANKS_KEPT) } else { usize::MAX };
+        let limit = if rows.len() > most { ranks[most - 1].clamp(RANKS_KEPT, NEVER_SHOWN) } else { NEVER_SHOWN };
         if let left_out @ 1.. = ranks.iter().filter(|rank| **rank >= limit).count() {
             rows.insert(summary, (format!("({} left out)", count(left_out as u64, "line")), 0));
         }

@@ -1,8 +1,8 @@
 //! Lays a story out as the rows of a report.
 
 use super::{
-    Story, deviations,
-    page::Page,
+    Story,
+    page::{NEVER_SHOWN, Page},
     places::{Within, first_line},
     requests::is_request,
     why::Why,
@@ -20,9 +20,15 @@ const MEASURED_RANKS: usize = 30;
 /// The schedule shows this much of a panic's message. The violation or the test's output has all of it.
 const MESSAGE_COLUMNS_MAX: usize = 100;
 
+/// A longer page shows more of each message, up to this many columns.
+const PREVIEW_COLUMNS_MAX: usize = 400;
+
+/// Beside a timeline of faults, the steps of the tasks get one row in this many.
+const SCHEDULE_DIVISOR: usize = 6;
+
 impl Story<'_> {
-    /// The violation, the waits, the schedule, the disk, and `why` another schedule passes.
-    pub(crate) fn report(&self, schedule: &Schedule, why: Option<&Why>) -> Page {
+    /// The violation, the waits, the timeline, the schedule, the disk, and `why` another schedule passes, for a page of so many `rows`.
+    pub(crate) fn report(&self, schedule: &Schedule, why: Option<&Why>, rows: usize) -> Page {
         let (mut page, mut rank) = (Page::default(), 0);
         for row in &self.violation {
             // The later lines of a long message say less and less.
@@ -31,15 +37,29 @@ impl Story<'_> {
             page.push(row, rank);
         }
         self.push_waits(&mut page);
+        let is_about_faults = self.is_about_faults();
+        self.push_timeline(
+            &mut page,
+            if is_about_faults { rows * 3 / 2 } else { rows / 2 },
+            (2 * rows).min(PREVIEW_COLUMNS_MAX),
+        );
         let (steps, taken) = (count(self.execution.totals.steps.into(), "step"), &self.execution.taken);
-        let order = if taken.iter().all(|it| it.effect == Effect::Delay) { " of" } else { ", in the order of" };
+        let order = if self.injections().is_empty() && taken.iter().all(|it| it.effect == Effect::Delay) {
+            " of"
+        } else {
+            ", in the order of"
+        };
         let Schedule { settings, seed, .. } = schedule;
         page.push_paragraph(&format!(
             "schedule: {steps} and {}{order} explorer \"{}\" (seed {seed})",
-            deviations(taken),
+            self.departures(),
             settings.explorer
         ));
-        self.push_schedule(&mut page, why.map_or(&[], |why| &why.failing));
+        self.push_schedule(
+            &mut page,
+            why.map_or(&[], |why| &why.failing),
+            if is_about_faults { rows / SCHEDULE_DIVISOR } else { usize::MAX },
+        );
         page.push_summary();
         self.push_disk(&mut page);
         if let Some(why) = why.filter(|why| !why.rows.is_empty()) {
@@ -48,13 +68,21 @@ impl Story<'_> {
         page
     }
 
-    fn push_schedule(&self, page: &mut Page, differences: &[usize]) {
-        let rows: Vec<_> =
-            self.ranked(differences).into_iter().map(|(at, rank)| (at, self.note(&self.lines[at]), rank)).collect();
+    fn push_schedule(&self, page: &mut Page, differences: &[usize], most: usize) {
+        let rows: Vec<_> = self
+            .ranked(differences)
+            .into_iter()
+            .map(|(at, rank)| (at, self.note(&self.lines[at]), if rank < most { rank } else { NEVER_SHOWN }))
+            .collect();
         let measured = || {
             rows.iter().filter(|(at, _, rank)| *rank < MEASURED_RANKS && self.lines[*at].event.kind != Kind::Deviation)
         };
-        let names = rows.iter().map(|(_, note, _)| note.process.len()).max().unwrap_or(0);
+        let names = rows
+            .iter()
+            .filter(|(.., rank)| *rank < NEVER_SHOWN)
+            .map(|(_, note, _)| note.process.len())
+            .max()
+            .unwrap_or(0);
         let texts =
             measured().map(|(_, note, _)| note.text.len()).filter(|it| *it <= TEXT_COLUMNS_MAX).max().unwrap_or(0);
         let mut ranks = HashMap::new();

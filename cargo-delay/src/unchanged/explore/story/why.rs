@@ -10,8 +10,9 @@ use super::{
     lines::{Line, Weight},
     places::{Within, first_line, place},
     requests::is_request,
+    timeline::fault_name,
 };
-use delay_sim::wire::{Effect, Event, Fact, Kind, SOCKETS, Schedule};
+use delay_sim::wire::{Effect, Event, Fact, Injection, Kind, SOCKETS, Schedule};
 use std::collections::{HashMap, HashSet};
 
 /// An access is compared with at most this many earlier ones to the same object.
@@ -48,6 +49,12 @@ struct Comparison<'s, 'a> {
     from: u32,
 }
 
+/// Such as "without the crash of store at 7 ms".
+fn without(faults: &[Injection]) -> String {
+    let [fault] = faults else { return format!("without the {} faults", faults.len()) };
+    format!("without the {} at {} ms", fault_name(fault).split_once(' ').unwrap_or_default().1, fault.at)
+}
+
 impl<'a> Story<'a> {
     /// `schedule` is the failing one, and `other` that of the `passing` story.
     pub(crate) fn why(&self, schedule: &Schedule, passing: &Self, other: &Schedule) -> Why {
@@ -59,6 +66,12 @@ impl<'a> Story<'a> {
         let (condition, difference) = match removed {
             _ if other == schedule => {
                 ("if one `select!` polls its branches in another order".to_owned(), comparison.other_branch())
+            }
+            _ if has_seed
+                && other.settings.incident.is_some()
+                && let Some(faults @ [_, ..]) = schedule.injections().get(other.injections().len()..) =>
+            {
+                (without(faults), None)
             }
             _ if is_gone(Fact::IsConverted) => ("on one thread".to_owned(), None),
             _ if is_gone(Fact::Crashes) => ("without the crash".to_owned(), None),

@@ -1,0 +1,188 @@
+//! Tells what the hosts of an execution have sent and written, and which faults they have met, in virtual time.
+
+mod preview;
+mod rows;
+mod sentences;
+
+use super::{
+    Story,
+    page::Page,
+    places::{Within, first_line},
+};
+use delay_driver::incident::Message;
+use delay_formats::{
+    numbers::count,
+    trace::{
+        Trace,
+        action::{self, Action, FAULTS, SENT},
+        notes::{Mark, Note},
+    },
+};
+use delay_sim::wire::{Act, Activity, Effect, Fate, Kind};
+use rows::{Row, is_turning_point};
+use sentences::Wording;
+pub(crate) use sentences::fault_name;
+use std::collections::HashSet;
+
+/// A longer text does not widen its column.
+const TEXT_COLUMNS_MAX: usize = 72;
+
+/// How much of a message a diagram shows.
+pub(super) const DIAGRAM_COLUMNS: usize = 80;
+
+/// The most rows in a trace or a diagram, and the most activities of each row.
+const SAVED_ROWS_MAX: usize = 150;
+const SAVED_PARTS_MAX: usize = 4;
+
+/// The messages among the events of a trace, oldest first. This reads what [`Story::timeline_notes`] has written.
+pub(crate) fn saved_messages(trace: &Trace) -> Vec<Message> {
+    let messages = trace.events.iter().filter_map(|event| {
+        let Action::Sends(route) = Action::of(&event.text) else { return None };
+        let (value, receiver) = action::route(route)?;
+        let [length, _, "at", time, "ms"] = action::words(value).collect::<Vec<_>>()[..] else { return None };
+        Some(Message {
+            time: time.parse().ok()?,
+            hosts: [event.process.clone(), receiver.to_owned()],
+            length: length.parse().ok()?,
+        })
+    });
+    messages.collect()
+}
+
+impl<'a> Story<'a> {
+    /// The timeline up to the failure.
+    fn activities(&self) -> &'a [Activity] {
+        let (all, panic) = (&self.execution.timeline, self.events.last().filter(|it| it.kind == Kind::Panic));
+        let end = panic.and_then(|panic| all.iter().position(|it| it.act == Act::Panic && it.source == panic.address));
+        &all[..end.map_or(all.len(), |at| at + 1)]
+    }
+
+    /// Whether the timeline says more than the steps of the tasks do, because the execution has faults and no other deviations.
+    pub(super) fn is_about_faults(&self) -> bool {
+        self.activities().iter().any(Activity::is_disruption)
+            && self.execution.taken.iter().all(|it| it.effect == Effect::Fault)
+    }
+
+    /// Whether a node has crashed, or the network has had an outage.
+    pub(super) fn has_outage(&self) -> bool {
+        self.activities().iter().any(|it| matches!(it.act, Act::Crash | Act::Outage))
+    }
+
+    /// Such as "of a at 7 ms", if the timeline has a crash whose state of the disk is chosen at this `step`.
+    pub(super) fn crash_at(&self, step: u32) -> Option<String> {
+        let is_it = |it: &&Activity| it.act == Act::Crash && (it.step..=it.step + 1).contains(&step);
+        let (crashes, hosts) = (Vec::from_iter(self.execution.timeline.iter().filter(is_it)), self.execution.hosts());
+        let crashes: Vec<_> = crashes.iter().map(|it| format!("of {} at {} ms", hosts[it.host], it.time)).collect();
+        (!crashes.is_empty()).then(|| super::listed(&crashes))
+    }
+
+    fn rows(&self) -> Vec<Row<'a>> {
+        let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
+        rows::rows(self.activities(), |it| match it.act {
+            Act::Timer => it.site.own != 0 && self.calls.at(it.stack, it.site, true).is_timeout,
+            Act::Start => crashes.iter().any(|crash| crash.host == it.host && crash.step <= it.step),
+            // A crash closes all connections of its node.
+            Act::Close => {
+                !crashes.iter().any(|crash| crash.host == it.host && (crash.step..=crash.step + 1).contains(&it.step))
+            }
+            _ => true,
+        })
+    }
+
+    /// The user's line, or else the line in a dependency.
+    fn activity_place(&self, activity: &Activity) -> Option<String> {
+        let call = self.calls.at(activity.stack, activity.site, false);
+        let in_library =
+            || Within::deepest(&call).filter(|_| activity.act == Act::Panic).map(|it| it.line().to_owned());
+        first_line(&call.own).or_else(in_library)
+    }
+
+    /// A second line in the same file is shown by its number.
+    fn row_place(&self, row: &Row<'_>) -> String {
+        let [first, last] = [0, row.parts.len() - 1].map(|at| self.activity_place(row.parts[at]).unwrap_or_default());
+        match last.rsplit_once(':').filter(|_| first != last) {
+            Some((file, line)) if first.starts_with(file) => format!("{first}, {line}"),
+            _ => first,
+        }
+    }
+
+    /// Adds the faults of the incident, and about the `most` telling rows. Each shows so many `columns` of its bytes.
+    pub(super) fn push_timeline(&self, page: &mut Page, most: usize, columns: usize) {
+        let (rows, wording) = (self.rows(), Wording::new(self.execution, self.shows_bytes.then_some(columns)));
+        let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
+        let (mut lines, digits) = (Vec::new(), end.to_string().len());
+        for fault in self.injections() {
+            lines.extend(lines.is_empty().then(|| "\nincident:".to_owned()));
+            lines.push(format!(
+                "  {:digits$} ms  {}{}",
+                fault.at,
+                fault_name(&fault),
+                sentences::duration(&fault, end)
+            ));
+        }
+        lines.push("\ntimeline, in virtual time:".to_owned());
+        let runs = |limit: usize| rows.chunk_by(move |a, b| a.rank >= limit && b.rank >= limit);
+        let limit = (0..=most).rfind(|limit| runs(*limit).count() <= most).unwrap_or(0);
+        let shown =
+            || runs(limit).filter(|run| run.len() == 1 && !is_turning_point(run[0].parts[0])).map(|run| &run[0]);
+        let names = shown().map(|row| wording.host(row.parts[0]).len()).max().unwrap_or(0);
+        let texts = shown().map(|row| wording.row(row).len()).filter(|it| *it <= TEXT_COLUMNS_MAX).max().unwrap_or(0);
+        for run in runs(limit) {
+            let [row] = run else {
+                lines.push(format!("  {:digits$}     ({} left out)", "", count(run.len() as u64, "row")));
+                continue;
+            };
+            let (first, text, place) = (row.parts[0], wording.row(row), self.row_place(row));
+            let text = match first.act {
+                _ if !is_turning_point(first) => format!("{:names$}  {text:texts$}  {place}", wording.host(first)),
+                _ if place.is_empty() => format!("-- {text}"),
+                _ => format!("-- {text}, at {place}"),
+            };
+            lines.push(format!("  {:digits$} ms  {text}", first.time));
+        }
+        page.push_extra(&lines.join("\n"));
+    }
+
+    /// The faults of the incident that have come before the failure.
+    pub(super) fn injections(&self) -> Vec<delay_sim::wire::Injection> {
+        let end = self.activities().last().map_or(0, |it| it.time);
+        self.execution.injections().into_iter().filter(|it| it.at <= end).collect()
+    }
+
+    /// The most telling activities as events, in the words from which a diagram draws arrows. Without `columns` they hold no bytes.
+    pub(super) fn timeline_notes(&self, columns: Option<usize>) -> Vec<Note> {
+        let (all, wording) = (self.activities(), Wording::new(self.execution, columns.filter(|_| self.shows_bytes)));
+        let rows = self.rows().into_iter().filter(|row| row.rank < SAVED_ROWS_MAX);
+        let saved: HashSet<_> = rows.flat_map(|row| row.parts.into_iter().take(SAVED_PARTS_MAX)).collect();
+        let mut notes = Vec::new();
+        for activity in all {
+            let sent = if activity.act == Act::Receive { &all[activity.source] } else { activity };
+            if !saved.contains(sent) {
+                continue;
+            }
+            let (host, peer, time) = (wording.host(activity), &wording.hosts[activity.peer], sent.time);
+            let value = format!("{} (at {time} ms)", wording.payload(&[sent]));
+            let (process, text) = match activity.act {
+                Act::Send => (host, format!("{SENT} {value} to {peer}")),
+                Act::Receive => (host, format!("receives {value} from {peer}")),
+                Act::Panic => (host, "panics".to_owned()),
+                _ if is_turning_point(activity) => (FAULTS, format!("{} (at {time} ms)", wording.parts(&[activity]))),
+                _ => (host, format!("{} (at {time} ms)", wording.parts(&[activity]))),
+            };
+            let place = self.activity_place(activity);
+            let source = place.as_ref().and_then(|place| Some(format!("{place}: {}", self.names.source(place)?)));
+            let (step, sent, mark) =
+                (activity.step.into(), Some(sent.step.into()), (activity.act == Act::Loss).then_some(Mark::Fault));
+            notes.push(Note { step, process: process.to_owned(), text, place, sent, source, mark, connection: None });
+            if activity.act == Act::Send && matches!(activity.fate, Fate::Lost | Fate::Unsent) {
+                notes.push(Note {
+                    step,
+                    process: FAULTS.to_owned(),
+                    text: format!("loses {value} to {peer}"),
+                    ..Note::default()
+                });
+            }
+        }
+        notes
+    }
+}

@@ -1,0 +1,173 @@
+//! The words for the rows of a timeline, and for the faults of an incident.
+
+use super::{
+    preview::preview,
+    rows::{Row, continues},
+};
+use delay_driver::execution::Execution;
+use delay_sim::wire::{Act, Activity, Disruption, Effect, Fate, Injection};
+use std::collections::{BTreeMap, HashMap};
+
+/// A list names at most this many hosts.
+const NAMES_MAX: usize = 5;
+
+fn names(hosts: &[String]) -> String {
+    if hosts.len() <= NAMES_MAX {
+        return hosts.join(", ");
+    }
+    format!("{} and {} more", hosts[..NAMES_MAX - 1].join(", "), hosts.len() + 1 - NAMES_MAX)
+}
+
+/// Such as "a crash of store".
+pub(crate) fn fault_name(Injection { disruption, host, amount, groups, .. }: &Injection) -> String {
+    let [near, far] = groups.each_ref().map(|group| names(group));
+    match disruption {
+        Disruption::Drop => format!("a dropped message or connection of {host}"),
+        Disruption::NoAnswer => format!("an unanswered connect of {host}"),
+        Disruption::Duplicate => format!("a second copy of a datagram of {host}"),
+        Disruption::Partition => format!("a partition {near} | {far}"),
+        Disruption::Cut => format!("a cut between {near} and {far}"),
+        Disruption::OneWayCut => format!("a one-way cut from {near} to {far}"),
+        Disruption::Crash => format!("a crash of {host}"),
+        Disruption::PowerCut => format!("a power cut of {host}"),
+        Disruption::Pause => format!("a pause of {host}"),
+        Disruption::Latency => format!("a latency of up to {amount} ms"),
+    }
+}
+
+/// What follows the name of a `fault` in a timeline that goes on until the millisecond `end`.
+pub(super) fn duration(fault: &Injection, end: u64) -> String {
+    match (fault.disruption, fault.lasts) {
+        (Disruption::Crash | Disruption::PowerCut, 0) => ", which restarts at once".to_owned(),
+        (_, 0) => String::new(),
+        (Disruption::Duplicate, lasts) => format!(", {lasts} ms later"),
+        (_, lasts) if fault.at + lasts > end => ", until the end".to_owned(),
+        (_, lasts) => format!(", for {lasts} ms"),
+    }
+}
+
+pub(super) struct Wording<'a> {
+    execution: &'a Execution,
+    pub(super) hosts: Vec<String>,
+    /// How much of a message is shown. With `None`, only its length is.
+    columns: Option<usize>,
+    /// The numbers of the connections of the test's host, from 1. Only these numbers tell the test's clients apart.
+    connections: HashMap<usize, usize>,
+}
+
+impl<'a> Wording<'a> {
+    pub(super) fn new(execution: &'a Execution, columns: Option<usize>) -> Self {
+        let mut connections = HashMap::new();
+        for activity in execution.timeline.iter().filter(|it| it.connection > 0 && (it.host == 0 || it.peer == 0)) {
+            let next = connections.len() + 1;
+            connections.entry(activity.connection).or_insert(next);
+        }
+        Self { execution, hosts: execution.hosts(), columns, connections }
+    }
+
+    pub(super) fn host(&self, activity: &Activity) -> &str {
+        &self.hosts[activity.host]
+    }
+
+    fn peer(&self, activity: &Activity) -> String {
+        let Activity { host, peer, port, connection, .. } = activity;
+        let name = if host == peer { format!("port {port}") } else { self.hosts[*peer].clone() };
+        match self.connections.get(connection).filter(|_| self.connections.len() > 1) {
+            Some(number) => format!("{name} on connection {number}"),
+            None => name,
+        }
+    }
+
+    /// The bytes of some consecutive writes.
+    pub(super) fn payload(&self, parts: &[&Activity]) -> String {
+        let (mut bytes, mut length) = (Vec::new(), 0);
+        for part in parts {
+            if bytes.len() == length {
+                bytes.extend(part.bytes.to_bytes());
+            }
+            length += part.length;
+        }
+        match self.columns {
+            Some(columns) if length > 0 => preview(&bytes, length, columns),
+            _ => format!("{length} {}", if length == 1 { "byte" } else { "bytes" }),
+        }
+    }
+
+    /// The receivers of the `copies` of a message, each with what has become of its copy unless that has arrived at once.
+    fn receivers(&self, copies: &[&Activity]) -> String {
+        let mut groups = BTreeMap::<_, Vec<&Activity>>::new();
+        for copy in copies {
+            let arrival = if copies.len() > NAMES_MAX { 0 } else { copy.arrival };
+            groups.entry((copy.fate != Fate::Arrived, copy.fate, copy.is_held, arrival)).or_default().push(copy);
+        }
+        let describe = |group: Vec<&Activity>| {
+            let (first, last) = (group[0], group.iter().map(|it| it.arrival).max().unwrap_or(0));
+            let fate = match (first.fate, first.is_held) {
+                (Fate::Arrived, true) => format!(" (held until {last} ms)"),
+                (Fate::Arrived, _) if last == first.time => String::new(),
+                (Fate::Arrived, _) if group.iter().any(|it| it.arrival < last) => format!(" (arrives by {last} ms)"),
+                (Fate::Arrived, _) => format!(" (arrives at {last} ms)"),
+                (Fate::Pending, true) => " (held)".to_owned(),
+                (Fate::Pending, _) => " (still on its way)".to_owned(),
+                (Fate::Lost, true) => " (held, then lost)".to_owned(),
+                (Fate::Lost, _) => " (lost)".to_owned(),
+                (Fate::Unsent, _) => " (the write fails)".to_owned(),
+            };
+            names(&group.iter().map(|it| self.peer(it)).collect::<Vec<_>>()) + &fate
+        };
+        groups.into_values().map(describe).collect::<Vec<_>>().join(" and to ")
+    }
+
+    fn change(&self, change: &Activity, is_synced: bool) -> String {
+        let text = match change.text.0.strip_prefix("the write of ").and_then(|rest| rest.split_once(" at ")) {
+            Some((_, target)) => format!("writes {} at {target}", self.payload(&[change])),
+            None => format!("does {}", change.text.0),
+        };
+        match change.fate {
+            Fate::Lost => text + " (not synced, and lost later)",
+            _ if is_synced => text + " and syncs",
+            _ => text,
+        }
+    }
+
+    /// The sentence for the `parts` of a row. Only that of a turning point has a subject.
+    pub(super) fn parts(&self, parts: &[&Activity]) -> String {
+        let (first, last) = (parts[0], parts[parts.len() - 1]);
+        let (host, text) = (self.host(first), &first.text.0);
+        let is_fault = || {
+            let taken = self.execution.taken.iter().rfind(|it| it.step <= first.step);
+            taken.is_none_or(|it| it.effect == Effect::Fault)
+        };
+        match first.act {
+            Act::Send if continues(first, last) => {
+                format!("sends {} to {}", self.payload(parts), self.receivers(&[last]))
+            }
+            Act::Send => format!("sends {} to {}", self.payload(&[first]), self.receivers(parts)),
+            Act::Receive => {
+                let sent = &self.execution.timeline[first.source];
+                format!("reads {}, which {} sent at {} ms", self.payload(&[sent]), self.host(sent), sent.time)
+            }
+            Act::Close => format!("hangs up on {}", self.receivers(parts)),
+            Act::Failure => format!("{text} {}", names(&parts.iter().map(|it| self.peer(it)).collect::<Vec<_>>())),
+            Act::Change => self.change(first, last.act == Act::Sync),
+            Act::Sync => format!("syncs {text}"),
+            Act::Loss => format!("loses {text}"),
+            Act::Timer => "times out".to_owned(),
+            Act::Start => format!("{host} starts again"),
+            Act::Explore => "the set-up ends".to_owned(),
+            Act::Crash | Act::Outage | Act::Recovery => text.clone(),
+            Act::Deviation if is_fault() => format!("{host} {text}"),
+            Act::Deviation => format!("a task of {host} {text}"),
+            Act::Panic => format!("{host} panics"),
+        }
+    }
+
+    pub(super) fn row(&self, Row { parts, repeats, .. }: &Row<'_>) -> String {
+        let text = self.parts(parts);
+        match repeats[..] {
+            [] => text,
+            [time] => format!("{text}; again at {time} ms"),
+            [.., time] => format!("{text}; {} more times until {time} ms", repeats.len()),
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! What a narrated execution tells of its nodes: the timeline, and names for their tasks.
+
+use crate::{
+    devices::hosts::Hosts,
+    scenario::Text,
+    scheduler::Scheduler,
+    wire::{Act, Activity, Fact, Kind, Reply, SPAWNS},
+};
+use std::collections::BTreeMap;
+
+/// Renames the tasks of nodes in the `replies`. Adds the timeline if the execution has an incident, or nodes that use the network.
+pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &mut Vec<Reply>) {
+    let Some(timeline) = scheduler.kernel.timeline.take() else { return };
+    rename_tasks(scheduler, hosts, replies);
+    let talks = |it: &Activity| {
+        matches!(it.act, Act::Send | Act::Failure) && (hosts.is_node(it.host) || hosts.is_node(it.peer))
+    };
+    if scheduler.is_incident() || timeline.activities.iter().any(talks) {
+        let names = (0..=hosts.nodes.len()).map(|host| Text(hosts.name(host).to_owned()).to_string() + "\t");
+        scheduler.facts.set(Fact::Hosts, names.collect());
+        replies.extend(timeline.activities.into_iter().map(Reply::Activity));
+    }
+}
+
+/// `store/task 3` is the third task of the node `store`. The numbers go on after a restart.
+fn rename_tasks(scheduler: &Scheduler, hosts: &Hosts, replies: &mut [Reply]) {
+    let (mut names, mut counts) = (BTreeMap::new(), BTreeMap::new());
+    for process in scheduler.processes.iter().filter(|it| hosts.is_node(it.host)) {
+        let kind = process.name.split(' ').next().unwrap_or_default();
+        let number = counts.entry((process.host, kind)).and_modify(|count| *count += 1).or_insert(1);
+        names.insert(process.name.as_str(), format!("{}/{kind} {number}", hosts.name(process.host).escape_debug()));
+    }
+    for reply in replies {
+        let Reply::Event(event) = reply else { continue };
+        if let Some(name) = names.get(&*event.task) {
+            event.task.clone_from(name);
+        }
+        if let Some(child) = event.text.strip_prefix(SPAWNS).and_then(|child| names.get(child)) {
+            event.text = format!("{SPAWNS}{child}");
+        } else if event.kind == Kind::Waits && !event.text.is_empty() {
+            // The reason for a wait can name other tasks. In reverse order, `task t1.12` comes before `task t1.1`.
+            let tasks = names.iter().rev().filter(|(old, _)| old.starts_with("task"));
+            event.text = tasks.fold(event.text.clone(), |text, (old, new)| text.replace(old, new));
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The *timeline* of a narrated execution: what its hosts have sent and written, and the faults that they have met.
+
+use super::code::Site;
+use crate::{
+    scenario::Text,
+    text::{named, record},
+};
+
+named! {
+    /// What an [`Activity`] is.
+    #[derive(Default)]
+    Act {
+        /// A datagram, or the bytes of one write to a connection.
+        #[default]
+        Send = "send",
+        /// The receiver has read the last byte of a message.
+        Receive = "receive",
+        Close = "close",
+        /// A connection fails, or gets no answer. The text goes before the name of the peer.
+        Failure = "failure",
+        /// A change of a file or a directory. The text is a noun, such as "the rename of `a` to `b`".
+        Change = "change",
+        /// The text names the file.
+        Sync = "sync",
+        /// A crash or a failed sync loses the change that the text names.
+        Loss = "loss",
+        /// A timer fires.
+        Timer = "timer",
+        Start = "start",
+        /// The test calls `explore_from_here`.
+        Explore = "explore",
+        /// The text of this and of the next two is a sentence.
+        Crash = "crash",
+        Outage = "outage",
+        Recovery = "recovery",
+        /// A delay, or a fault that strikes one call. The text is a sentence without its subject.
+        Deviation = "deviation",
+        Panic = "panic",
+    }
+}
+
+named! {
+    /// What has become of a message, or of a change on the disk, by the end of the execution.
+    #[derive(Default)]
+    Fate {
+        #[default]
+        Pending = "pending",
+        Arrived = "arrived",
+        Lost = "lost",
+        /// The call that was to send it has returned an error.
+        Unsent = "unsent",
+    }
+}
+
+record! {
+    /// One entry of the timeline. Times are virtual milliseconds, and hosts are indices of [`Fact::Hosts`](super::Fact::Hosts).
+    #[derive(Default)]
+    Activity '\t' {
+        act: Act,
+        step: u32,
+        time: u64,
+        host: usize,
+        /// The same as `host` if no other host is involved.
+        peer: usize,
+        /// The port to which a message goes.
+        port: u16,
+        /// The same number at both ends of a connection; or 0.
+        connection: usize,
+        fate: Fate,
+        /// A partition or the test has held the message back.
+        is_held: bool,
+        arrival: u64,
+        /// The index of the send that is received. For a panic, the position of its message in the output.
+        source: usize,
+        site: Site,
+        /// As in an [`Event`](super::Event).
+        stack: u32,
+        /// The number of bytes that are sent or written, and the first of those bytes.
+        length: usize,
+        bytes: Text,
+        text: Text,
+    }
+}
+
+impl Activity {
+    /// Whether it is a fault, or another departure from the usual schedule.
+    pub fn is_disruption(&self) -> bool {
+        matches!(self.act, Act::Crash | Act::Outage | Act::Deviation)
+    }
+}
