@@ -165,8 +165,9 @@ impl Sampler {
             }
         }
         // The fault may also wait until the host has done all that it is about to do, or until the host is idle.
+        // All tasks may have waited earlier in this millisecond, and a replay would inject the fault there. So it takes a later one.
         match self.random.below(8) {
-            0..3 if is_harsh => Injection { call: 0, ..injection },
+            0..3 if is_harsh => Injection { call: 0, at: injection.at + 1, ..injection },
             3 if is_harsh => Injection { call: 0, at: injection.at + self.time(), ..injection },
             _ => injection,
         }
