@@ -7,7 +7,7 @@ use crate::{
     real::files::raise_descriptor_limit,
     scheduler::{Wait, budgets::OutageLimits},
     turns::{Sim, crashes::Node},
-    wire::{Control, Fact, Fault, Kind, parse_fault},
+    wire::{Act, Control, Fact, Fault, Kind, parse_fault},
 };
 
 #[unsafe(no_mangle)]
@@ -33,17 +33,19 @@ impl Sim {
             (Control::EndWorkload, Some(host)) => return Node { sim: self, host }.end_workload(),
             (Control::Explore, _) => {
                 self.scheduler.facts.learn(Fact::SkipsSetUp, "");
+                self.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
                 self.scheduler.history.log.explore_from_here();
                 self.scheduler.budgets.applicable.clear();
                 self.devices.injector.iter_mut().for_each(Injector::end_set_up);
             }
             (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
+            (Control::Undecided, _) => self.end(Fact::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
             (Control::AddNode, None) => {
                 // Real nodes would each have a limit of their own.
                 raise_descriptor_limit();
-                self.scheduler.facts.learn(Fact::HasNodes, "");
+                self.scheduler.facts.learn_item(Fact::HasNodes, text);
                 self.devices.hosts.nodes.push(text.to_owned());
                 self.devices.outages.apply(self.scheduler, &self.devices.hosts);
             }
@@ -69,6 +71,7 @@ impl Sim {
             }
             (Control::Crash, Some(host)) => {
                 self.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {text}"));
+                self.scheduler.narrate_act(Act::Crash, host, frames::site(), || format!("{text} crashes"));
                 Node { sim: self, host }.restart();
             }
             (Control::AddNode, Some(_))
