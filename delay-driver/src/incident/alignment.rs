@@ -77,7 +77,7 @@ impl Alignment {
             .fold(host, |host, pair| pair.iter().position(|it| it == host).map_or(host, |at| &pair[1 - at]))
     }
 
-    pub(super) fn message(&self, saved: &Message) -> Message {
+    fn message(&self, saved: &Message) -> Message {
         Message {
             time: saved.time.saturating_add_signed(self.shift),
             hosts: saved.hosts.each_ref().map(|it| self.host(it).to_owned()),

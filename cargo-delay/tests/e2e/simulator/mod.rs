@@ -6,6 +6,7 @@ mod clusters;
 mod delay_bound;
 mod disk;
 mod exports;
+mod incidents;
 mod optimiser;
 mod options;
 mod postgres;

@@ -45,7 +45,7 @@ fn each_kind_of_bug_is_found() {
 fn faults_reach_sockets_and_files() {
     explore("200", "node_syncs one_request one_datagram booting").ends_with(0).does_not_say("not explored");
     for (words, cause) in [
-        ("node_does_not_sync", "crashes with store"),
+        ("node_does_not_sync", "store crashes, at src/special.rs:"),
         ("node_panics", "cannot start"),
         ("one_request --faults drop=1", "gets no answer"),
         ("one_request --faults partition=1", "is cut off"),
@@ -64,6 +64,7 @@ fn only_a_partial_partition_cuts_one_direction() {
     explore("300", "is_heard --faults partial-partition=1").ends_with(100).says(&[
         "the peer is heard, but has not heard",
         "finds the link from the test's host to peer cut for 30 s, in that direction only",
+        "sends `stop` to peer (lost)",
     ]);
     let trace = Project::trace("service", "service__special__a_peer_that_is_heard_can_hear");
     SERVICE.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded"]);

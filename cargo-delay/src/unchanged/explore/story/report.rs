@@ -85,7 +85,7 @@ impl Story<'_> {
             .unwrap_or(0);
         let texts =
             measured().map(|(_, note, _)| note.text.len()).filter(|it| *it <= TEXT_COLUMNS_MAX).max().unwrap_or(0);
-        let mut ranks = HashMap::new();
+        let (mut ranks, marks_races) = (HashMap::new(), !self.is_about_faults());
         for (at, Note { step, process, text, place, .. }, rank) in &rows {
             let line = &self.lines[*at];
             // The places in a dependency are not repeated below a row that shows them.
@@ -96,7 +96,7 @@ impl Story<'_> {
             let is_repeated = *best < *rank && line.event.kind.is_operation();
             let place = first_line(&line.frames).filter(|_| is_repeated).or_else(|| place.clone()).unwrap_or_default();
             let is_panic = line.event.kind == Kind::Panic;
-            let mark = if line.races || is_panic || differences.contains(at) { '>' } else { ' ' };
+            let mark = if marks_races && line.races || is_panic || differences.contains(at) { '>' } else { ' ' };
             let text = console::truncate_str(text, if is_panic { MESSAGE_COLUMNS_MAX } else { usize::MAX }, "...");
             let row = match line.event.kind {
                 Kind::Deviation if place.is_empty() => format!("         -- {process} {text}"),
@@ -110,7 +110,8 @@ impl Story<'_> {
                 page.push_callers(12, line.within.first().map_or(&[], Within::frames), &line.frames, *rank);
             }
         }
-        if let Some((at, _, rank)) = rows.iter().filter(|(at, ..)| self.lines[*at].races).min_by_key(|(.., rank)| rank)
+        if let Some((at, _, rank)) =
+            rows.iter().filter(|(at, ..)| marks_races && self.lines[*at].races).min_by_key(|(.., rank)| rank)
         {
             let what = if is_request(&self.lines[*at]) { "data" } else { "memory" };
             page.push(&format!("(> marks what touches the same {what} as a delayed task)"), *rank);

@@ -18,7 +18,7 @@ use delay_formats::{
         notes::{Mark, Note},
     },
 };
-use delay_sim::wire::{Act, Activity, Effect, Fate, Kind};
+use delay_sim::wire::{Act, Activity, Effect, Fate, Injection, Kind};
 use rows::{Row, is_turning_point};
 use sentences::Wording;
 pub(crate) use sentences::fault_name;
@@ -78,9 +78,18 @@ impl<'a> Story<'a> {
 
     fn rows(&self) -> Vec<Row<'a>> {
         let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
+        let (mut closed, mut last_deviation) = (HashSet::new(), None);
         rows::rows(self.activities(), |it| match it.act {
             Act::Timer => it.site.own != 0 && self.calls.at(it.stack, it.site, true).is_timeout,
             Act::Start => crashes.iter().any(|crash| crash.host == it.host && crash.step <= it.step),
+            Act::Deviation => {
+                last_deviation = Some(it.step);
+                true
+            }
+            // The deviation has said so.
+            Act::Failure => last_deviation != Some(it.step),
+            // The second end of a connection only follows the first.
+            Act::Close if !closed.insert(it.connection) => false,
             // A crash closes all connections of its node.
             Act::Close => {
                 !crashes.iter().any(|crash| crash.host == it.host && (crash.step..=crash.step + 1).contains(&it.step))
@@ -144,7 +153,7 @@ impl<'a> Story<'a> {
     }
 
     /// The faults of the incident that have come before the failure.
-    pub(super) fn injections(&self) -> Vec<delay_sim::wire::Injection> {
+    pub(super) fn injections(&self) -> Vec<Injection> {
         let end = self.activities().last().map_or(0, |it| it.time);
         self.execution.injections().into_iter().filter(|it| it.at <= end).collect()
     }

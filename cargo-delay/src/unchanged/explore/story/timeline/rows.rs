@@ -18,8 +18,8 @@ const DISTANCE_MAX: usize = 60;
 pub(super) struct Row<'a> {
     /// One activity, or a change and its sync, or the same message to several hosts, or consecutive writes to one connection.
     pub(super) parts: Vec<&'a Activity>,
-    /// The times of the later rows that are folded into this one.
-    pub(super) repeats: Vec<u64>,
+    /// The first parts of the later rows that are folded into this one.
+    pub(super) repeats: Vec<&'a Activity>,
     /// How many rows say more about the failure.
     pub(super) rank: usize,
 }
@@ -38,6 +38,7 @@ impl Row<'_> {
             (Act::Change, Act::Sync) => {
                 self.parts.len() == 1 && first.length > 0 && first.text.0.ends_with(&next.text.0)
             }
+            (Act::Loss, Act::Loss) | (Act::Sync, Act::Sync) => true,
             (Act::Send, Act::Send) if self.parts.iter().all(|it| continues(it, next)) => true,
             (Act::Send, Act::Send) | (Act::Failure, Act::Failure) => {
                 let is_copy = |it: &&Activity| {
@@ -56,7 +57,10 @@ pub(super) fn is_turning_point(activity: &Activity) -> bool {
 }
 
 /// The rows, and for each the rows that it is linked with.
-fn join<'a>(activities: &'a [Activity], is_shown: impl Fn(&Activity) -> bool) -> (Vec<Row<'a>>, Vec<Vec<usize>>) {
+fn join<'a>(
+    activities: &'a [Activity],
+    mut is_shown: impl FnMut(&Activity) -> bool,
+) -> (Vec<Row<'a>>, Vec<Vec<usize>>) {
     let (mut rows, mut links, mut row_of) = (Vec::<Row<'a>>::new(), Vec::<Vec<usize>>::new(), HashMap::new());
     // For each host, its last row and the rows that it has read since.
     let (mut causes, mut last_turn) = (HashMap::<usize, Vec<usize>>::new(), 0);
@@ -99,7 +103,11 @@ fn join<'a>(activities: &'a [Activity], is_shown: impl Fn(&Activity) -> bool) ->
 fn distances(rows: &[Row<'_>], links: &[Vec<usize>]) -> Vec<usize> {
     let is_origin = |at: &usize| {
         let first = rows[*at].parts[0];
-        is_turning_point(first) || at + 1 == rows.len() || (first.act, first.fate) == (Act::Change, Fate::Lost)
+        // Latency concerns no host in particular.
+        let is_latency = (first.act, first.host, first.peer) == (Act::Outage, 0, 0);
+        is_turning_point(first) && !is_latency
+            || at + 1 == rows.len()
+            || (first.act, first.fate) == (Act::Change, Fate::Lost)
     };
     let mut open: VecDeque<_> = (0..rows.len()).filter(is_origin).map(|at| (at, 0)).collect();
     let mut distances = vec![DISTANCE_MAX; rows.len()];
@@ -127,7 +135,7 @@ fn fold<'a>(activities: &'a [Activity], rows: impl Iterator<Item = (Row<'a>, usi
         key.sort_unstable();
         if let Some(first) = known.get(&key).filter(|_| distance > UNFOLDED_DISTANCE) {
             let (first, nearest) = &mut kept[*first];
-            first.repeats.push(row.parts[0].time);
+            first.repeats.push(row.parts[0]);
             *nearest = distance.min(*nearest);
         } else {
             known.insert(key, kept.len());
@@ -138,7 +146,7 @@ fn fold<'a>(activities: &'a [Activity], rows: impl Iterator<Item = (Row<'a>, usi
 }
 
 /// The rows of the `activities` that are shown, oldest first.
-pub(super) fn rows(activities: &[Activity], is_shown: impl Fn(&Activity) -> bool) -> Vec<Row<'_>> {
+pub(super) fn rows(activities: &[Activity], is_shown: impl FnMut(&Activity) -> bool) -> Vec<Row<'_>> {
     let (rows, links) = join(activities, is_shown);
     let distances = distances(&rows, &links);
     let (mut rows, mut costs): (Vec<_>, Vec<_>) = fold(activities, rows.into_iter().zip(distances)).into_iter().unzip();
@@ -148,8 +156,13 @@ pub(super) fn rows(activities: &[Activity], is_shown: impl Fn(&Activity) -> bool
         let it = rows[*at].parts[0];
         let nearer =
             looks.entry((it.act, it.site.own, it.length, it.fate)).and_modify(|count| *count += 1).or_insert(0);
-        // Messages and written bytes say more than the housekeeping of connections and files.
-        let weight = if it.length > 0 || it.act == Act::Loss { 1 } else { 2 };
+        // What the test's clients send and hear says the most, and the housekeeping of connections and files the least.
+        let weight = match it.act {
+            Act::Loss => 1,
+            Act::Send if it.host == 0 || it.peer == 0 => 2,
+            _ if it.length > 0 => 3,
+            _ => 9,
+        };
         costs[*at] = if is_turning_point(it) { *nearer } else { weight * (costs[*at] + 2) * (*nearer + 3) };
     }
     order.sort_by_key(|at| (costs[*at], Reverse(*at)));

@@ -121,7 +121,7 @@ impl<'a> Wording<'a> {
     fn change(&self, change: &Activity, is_synced: bool) -> String {
         let text = match change.text.0.strip_prefix("the write of ").and_then(|rest| rest.split_once(" at ")) {
             Some((_, target)) => format!("writes {} at {target}", self.payload(&[change])),
-            None => format!("does {}", change.text.0),
+            None => format!("makes {}", change.text.0),
         };
         match change.fate {
             Fate::Lost => text + " (not synced, and lost later)",
@@ -150,7 +150,8 @@ impl<'a> Wording<'a> {
             Act::Close => format!("hangs up on {}", self.receivers(parts)),
             Act::Failure => format!("{text} {}", names(&parts.iter().map(|it| self.peer(it)).collect::<Vec<_>>())),
             Act::Change => self.change(first, last.act == Act::Sync),
-            Act::Sync => format!("syncs {text}"),
+            Act::Sync => format!("syncs {}", names(&parts.iter().map(|it| it.text.0.clone()).collect::<Vec<_>>())),
+            Act::Loss if parts.len() > 1 => format!("loses {} unsynced changes, wholly or in part", parts.len()),
             Act::Loss => format!("loses {text}"),
             Act::Timer => "times out".to_owned(),
             Act::Start => format!("{host} starts again"),
@@ -163,11 +164,14 @@ impl<'a> Wording<'a> {
     }
 
     pub(super) fn row(&self, Row { parts, repeats, .. }: &Row<'_>) -> String {
-        let text = self.parts(parts);
+        // A row that stands for several connections names none of them.
+        let has_one_connection = repeats.iter().all(|it| it.connection == parts[0].connection);
+        let unnumbered = || Self { hosts: self.hosts.clone(), connections: HashMap::new(), ..*self }.parts(parts);
+        let text = if has_one_connection { self.parts(parts) } else { unnumbered() };
         match repeats[..] {
             [] => text,
-            [time] => format!("{text}; again at {time} ms"),
-            [.., time] => format!("{text}; {} more times until {time} ms", repeats.len()),
+            [Activity { time, .. }] => format!("{text}; again at {time} ms"),
+            [.., Activity { time, .. }] => format!("{text}; {} more times until {time} ms", repeats.len()),
         }
     }
 }

@@ -1,0 +1,90 @@
+//! The reports, traces and pins of clusters, on the programs of `tests/unchanged/incidents.rs`.
+
+use crate::support::{
+    project::{Outcome, Project},
+    unchanged::package_depending,
+};
+use regex_lite::Regex;
+use std::fs;
+
+fn run(project: &Project, edits: &str, words: &str, test: Option<&str>) -> Outcome {
+    let mut command = project.command(&words.split(' ').collect::<Vec<_>>());
+    command.args(test.map(trace)).env("EDITS", edits);
+    project.outcome(command)
+}
+
+fn trace(test: &str) -> std::path::PathBuf {
+    Project::trace("incidents", &format!("incidents__incidents__{test}"))
+}
+
+/// Checks that `text` has the `parts` in their order. `#` stands for a number, and a space for any white space.
+fn has_in_order(text: &str, parts: &[&str]) {
+    let mut rest = text;
+    for part in parts {
+        let pattern = regex_lite::escape(part).replace(r"\#", r"\d+").replace(' ', r"\s+");
+        let found = Regex::new(&pattern).unwrap().find(rest);
+        rest = &rest[found.unwrap_or_else(|| panic!("no `{part}` in its place in:\n{text}")).end()..];
+    }
+}
+
+fn check_the_report_of_a_script(project: &Project) {
+    let words = "test scripted --samples 200 --without short-io";
+    let parts = [
+        "panic in store/task 2: the entry is gone",
+        "store writes `head` at offset 0 to `log` and syncs src/incidents.rs:#",
+        "-- store is cut off from all other nodes, at src/incidents.rs:#",
+        "writer sends `entry` to store (held until # ms) src/incidents.rs:#",
+        "sends `beat` to store (lost); # more times until # ms",
+        "-- store rejoins",
+        "store reads `entry`, which writer sent at # ms",
+        "store writes `entry` at offset 4 to `log` (not synced, and lost later)",
+        "store sends `saved` to writer (arrives at # ms)",
+        "-- store crashes",
+        "store loses",
+        "-- store starts again",
+        "-- store panics",
+        "on the disk of store at # ms:",
+        "missing: a sync of the file `log`",
+    ];
+    has_in_order(&run(project, "", words, None).ends_with(100).stderr, &parts);
+    let saved = fs::read_to_string(trace("scripted")).unwrap();
+    has_in_order(&saved, &["writes 4 bytes", "sends 5 bytes (at # ms) to store", "store crashes"]);
+    assert!(["`head", "`entry", "beat", "`saved"].iter().all(|bytes| !saved.contains(bytes)), "{saved}");
+    let diagram = project.delay_alone(&["show", trace("scripted").to_str().unwrap(), "--format", "text"]).stdout;
+    has_in_order(&diagram, &["*<-+", "store receives `entry`", "fault: store crashes"]);
+    run(project, "", "replay", Some("scripted")).ends_with(0).says(&["as recorded", "sends `entry`"]);
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let hidden = run(project, "", &format!("replay --server {}", server.local_addr().unwrap()), Some("scripted"));
+    hidden.says(&["sends 5 bytes"]).does_not_say("`entry`");
+}
+
+#[test]
+fn an_incident_is_told_with_its_messages_and_its_pin_follows_edits() {
+    let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
+    let project = package_depending("incidents", &source, "mod incidents;", "\ntempfile = '3'");
+    project.write("src/incidents.rs", include_str!("../../unchanged/incidents.rs"));
+    check_the_report_of_a_script(&project);
+
+    let found = run(&project, "", "test pinned_ --samples 1000", None).ends_with(100).stderr;
+    has_in_order(
+        &found,
+        &["incident: # ms a partition", "b (lost)", "b sends <00 00>", "passes without the partition"],
+    );
+    let request = "the test sends <00*3 07> to a on connection #";
+    has_in_order(&found, &["a dropped message or connection of a", request, "(the write fails)", request, "<00 02>"]);
+    for test in ["pinned_retry", "pinned_read"] {
+        run(&project, "", "pin", Some(test)).ends_with(0);
+    }
+    run(&project, "", "pin --check", None).ends_with(0);
+    run(&project, "calm", "replay", Some("pinned_read")).ends_with(120).says(&["no longer happen"]);
+    for (edits, code, words) in [
+        ("noise", 100, "found by a pin"),
+        ("noise fix", 0, "fixed: the pinned"),
+        ("calm", 0, "is dormant: `a "),
+        ("gone", 0, "is stale: `a "),
+    ] {
+        let text =
+            run(&project, edits, "test pinned_ --samples 1 --max-delays 0 --budget 1h", None).ends_with(code).stderr;
+        assert_eq!(text.split("Summary").next().unwrap().matches(words).count(), 2, "{text}");
+    }
+}

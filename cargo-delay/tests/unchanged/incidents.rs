@@ -1,0 +1,116 @@
+//! Clusters whose failures are told as timelines, and pinned. The words of the variable `EDITS` stand for edits of the program.
+
+use std::{env, fs, io::{self, Write as _}, time::Duration};
+use tokio::{
+    delay::{Fault, Node, faults, limit_outages},
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::{TcpListener, TcpStream, UdpSocket},
+    time::sleep,
+};
+
+const TICK: Duration = Duration::from_millis(10);
+
+fn has(edit: &str) -> bool {
+    env::var("EDITS").is_ok_and(|edits| edits.contains(edit))
+}
+
+/// Counts the requests other than 0, and tells the other nodes of each new count.
+async fn serve(name: &str) {
+    if has("noise") {
+        println!("{name} starts");
+        tokio::spawn(std::future::pending::<()>());
+    }
+    let (listener, socket) = (TcpListener::bind("0.0.0.0:80").await.unwrap(), UdpSocket::bind("0.0.0.0:80").await.unwrap());
+    let (mut count, mut last) = ([0], 0);
+    while let Ok((mut client, _)) = listener.accept().await {
+        let Ok(request) = client.read_u32().await else { continue };
+        while socket.try_recv(&mut count).is_ok() {}
+        if request > 0 && !(has("fix") && request == last) {
+            (count, last) = ([count[0] + 1], request);
+            for other in ["a", "b", "c"].into_iter().filter(|other| *other != name) {
+                socket.send_to(&count, (other, 80)).await.unwrap();
+            }
+        }
+        _ = client.write_u16(count[0].into()).await;
+    }
+}
+
+async fn call(node: &str, request: u32) -> u16 {
+    let attempt = async || {
+        let mut stream = TcpStream::connect((node, 80)).await?;
+        stream.write_u32(request).await?;
+        stream.read_u16().await
+    };
+    loop {
+        sleep(TICK).await;
+        if let Ok(count) = attempt().await {
+            return count;
+        }
+    }
+}
+
+/// Returns the leader and a follower.
+async fn cluster(fault: Fault) -> [&'static str; 2] {
+    for name in ["a", "b", "c"] {
+        Node::start(name, move || serve(name));
+    }
+    faults(fault, (!has("calm")).into());
+    limit_outages(10 * TICK, Duration::ZERO);
+    if has("noise") {
+        call("a", 0).await;
+        sleep(50 * TICK).await;
+    }
+    if has("noise") { ["c", "a"] } else { ["a", "b"] }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pinned_retry() {
+    if !has("gone") {
+        let [leader, _] = cluster(Fault::Drop).await;
+        assert!(call(leader, 7).await == 1, "a request counts twice");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pinned_read() {
+    if !has("gone") {
+        let [leader, follower] = cluster(Fault::Partition).await;
+        call(leader, 7).await;
+        assert!(call(if has("fix") { leader } else { follower }, 0).await == 1, "a read is stale");
+    }
+}
+
+async fn store() -> io::Result<()> {
+    let path = env::temp_dir().join("log");
+    assert!(!fs::read(&path).is_ok_and(|log| log == b"head"), "the entry is gone");
+    let (mut log, mut entry) = (fs::File::create(path)?, [0; 5]);
+    log.write_all(b"head").and_then(|()| log.sync_all())?;
+    fs::File::open(env::temp_dir())?.sync_all()?;
+    let (mut stream, _) = TcpListener::bind("0.0.0.0:80").await?.accept().await?;
+    stream.read_exact(&mut entry).await?;
+    log.write_all(&entry)?;
+    stream.write_all(b"saved").await
+}
+
+async fn writer() -> io::Result<()> {
+    let (mut stream, socket) = (TcpStream::connect("store:80").await?, UdpSocket::bind("0.0.0.0:80").await?);
+    sleep(TICK).await;
+    stream.write_all(b"entry").await?;
+    loop {
+        socket.send_to(b"beat", "store:80").await?;
+        sleep(TICK).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn scripted() {
+    let store = Node::start("store", async || store().await.unwrap());
+    let writer = Node::start("writer", async || writer().await.unwrap());
+    store.set_latency(&writer, TICK / 2);
+    store.isolate();
+    sleep(20 * TICK).await;
+    store.rejoin();
+    sleep(2 * TICK).await;
+    store.restart();
+    sleep(TICK).await;
+}
