@@ -49,10 +49,10 @@ fn check_the_report_of_a_script(project: &Project) {
     has_in_order(&run(project, "", words, None).ends_with(100).stderr, &parts);
     let saved = fs::read_to_string(trace("scripted")).unwrap();
     has_in_order(&saved, &["writes 4 bytes", "sends 5 bytes (at # ms) to store", "store crashes"]);
-    assert!(["`head", "`entry", "beat", "`saved"].iter().all(|bytes| !saved.contains(bytes)), "{saved}");
+    assert!(["`head", "`entry", "beat", "`saved", "`log"].iter().all(|bytes| !saved.contains(bytes)), "{saved}");
     let diagram = project.delay_alone(&["show", trace("scripted").to_str().unwrap(), "--format", "text"]).stdout;
     has_in_order(&diagram, &["*<-+", "store receives `entry`", "fault: store crashes"]);
-    run(project, "", "replay", Some("scripted")).ends_with(0).says(&["as recorded", "sends `entry`"]);
+    run(project, "", "replay", Some("scripted")).ends_with(0).says(&["sends `entry`", "as recorded"]);
     let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let hidden = run(project, "", &format!("replay --server {}", server.local_addr().unwrap()), Some("scripted"));
     hidden.says(&["sends 5 bytes"]).does_not_say("`entry`");

@@ -61,9 +61,14 @@ impl Story<'_> {
         notes
     }
 
-    /// The events of a trace. They hold no bytes that were sent or written.
+    /// The events of a trace. They hold no bytes that were sent or written, and no names of files, which can differ in each run.
     pub(crate) fn trace_notes(&self) -> Vec<Note> {
-        if self.is_about_faults() { self.timeline_notes(None) } else { self.saved_notes(&[]) }
+        if !self.is_about_faults() {
+            return self.saved_notes(&[]);
+        }
+        let without_names =
+            |note: Note| Note { text: Vec::from_iter(note.text.split('`').step_by(2)).join("a file"), ..note };
+        self.timeline_notes(None).into_iter().map(without_names).collect()
     }
 
     /// The index and the rank of each line that can be shown. The `differences` come first, even if they are hidden otherwise.
