@@ -5,7 +5,7 @@
 //!
 //! From the top down:
 //! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
-//! - `random_incidents.rs` comes first in a test that allows faults. [`fault_counts`] keeps the tally of all injected faults.
+//! - `incident_search.rs` runs [`random_incidents`], which come first in a test that allows faults. [`fault_counts`] keeps the tally of all injected faults.
 //! - [`races`] makes scenarios of the calls that a test only runs one after another. `serial.rs` judges their outcomes.
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
@@ -23,6 +23,7 @@ pub mod execution;
 pub mod fault_counts;
 mod guards;
 pub mod incident;
+mod incident_search;
 pub mod minimise;
 pub mod mismatch;
 pub mod neighbour;

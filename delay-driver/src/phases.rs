@@ -8,7 +8,7 @@ use crate::{
     budget::SIDE_SEARCH_SHARE,
     driver::{Driver, Runner},
     execution::Execution,
-    races, random_incidents,
+    incident_search, races,
     risk::Risk,
     search::{Pass, Searched, find_execution, find_failure},
     strategies::Sampler,
@@ -83,7 +83,7 @@ fn should_postpone<R: Runner>(driver: &Driver<R>, survey: &Survey) -> bool {
 }
 
 fn run_phases<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
-    random_incidents::explore(driver, survey, pass)?;
+    incident_search::explore(driver, survey, pass)?;
     let share = driver.time_left() / SIDE_SEARCH_SHARE;
     let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| share);
     let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| share);

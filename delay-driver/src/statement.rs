@@ -152,9 +152,10 @@ impl Statement {
                 texts.extend((!texts.contains(&text)).then_some(text));
             }
         }
-        let unknown = survey.incidents.iter().flat_map(|it| &it.unknown);
-        let texts = if survey.is_denied(Risk::Outages) { &mut self.doubts } else { &mut self.lines };
-        texts.extend(unknown.map(|why| format!("under some random incidents {why}")));
+        for (why, can_fail_the_run) in survey.incidents.iter().flat_map(|it| &it.unknown) {
+            let texts = if *can_fail_the_run { &mut self.doubts } else { &mut self.lines };
+            texts.push(format!("under some random incidents {why}"));
+        }
         if survey.sleeps_too_long {
             self.doubts.push(format!("{SLEEPS_TOO_LONG} (see --budget)"));
         }
@@ -202,7 +203,7 @@ fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> Stri
         (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
         (lacks_multi_thread_runtime(survey), "one thread only"),
         (
-            survey.searches().map(|it| &it.unknown).chain(incidents.map(|it| &it.unknown)).any(|it| !it.is_empty()),
+            survey.searches().any(|it| !it.unknown.is_empty()) || incidents.is_some_and(|it| !it.unknown.is_empty()),
             "some had no verdict",
         ),
         (survey.first.has(Fact::HasLeapt), "no delays past --max-steps"),

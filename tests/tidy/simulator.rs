@@ -102,7 +102,7 @@ fn the_packages_send_the_requests_that_the_simulator_knows() {
     let known: BTreeSet<&str> = control.split(" = \"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
     let (sources, mut sent) = (sources(), BTreeSet::new());
     for source in sources.iter().filter(|source| CONTROLLING.iter().any(|start| source.path.starts_with(start))) {
-        for at in positions(&source.text, "call(") {
+        for at in ["call(", "script("].into_iter().flat_map(|name| positions(&source.text, name)) {
             let request = source.text[at..].split([',', '\n']).next().unwrap_or_default();
             sent.extend(request.split('"').skip(1).step_by(2));
         }

@@ -1,6 +1,11 @@
 //! What nodes see of outages: of those that a test scripts, and of those that the search draws.
 
-use std::{env, fs, io::{self, Write as _}, os::fd::AsRawFd as _, time::Duration};
+use std::{
+    env, fs,
+    io::{self, Write as _},
+    os::fd::AsRawFd as _,
+    time::Duration,
+};
 use tokio::{
     delay::{Fault, Node, faults, limit_outages},
     io::{AsyncReadExt, AsyncWriteExt},
@@ -82,7 +87,9 @@ mod scripted {
         a.isolate();
         a.partition(&b);
         relay("c");
-        let links = async || [reaches("a", "a").await, reaches("a", "b").await, reaches("c", "a").await, reaches("b", "c").await];
+        let links = async || {
+            [reaches("a", "a").await, reaches("a", "b").await, reaches("c", "a").await, reaches("b", "c").await]
+        };
         assert_eq!(links().await, [true, false, false, true]);
         a.rejoin();
         assert_eq!(links().await, [true, false, true, true]);
@@ -199,7 +206,9 @@ mod limited {
     #[tokio::test]
     async fn no_outage_outlasts_the_limit() {
         relay("a");
-        [Fault::Partition, Fault::PartialPartition, Fault::Crash, Fault::Pause].map(|fault| faults(fault, 1));
+        for fault in [Fault::Partition, Fault::PartialPartition, Fault::Crash, Fault::Pause] {
+            faults(fault, 1);
+        }
         limit_outages(3 * SECOND, SECOND / 100);
         assert!(time_until_answer("a").await < 21 * SECOND);
     }
@@ -208,7 +217,9 @@ mod limited {
     async fn keepalive_notices_a_power_cut() {
         relay("a");
         let stream = TcpStream::connect("a:80").await.unwrap();
-        unsafe { libc::setsockopt(stream.as_raw_fd(), libc::SOL_SOCKET, libc::SO_KEEPALIVE, [1_i32].as_ptr().cast(), 4) };
+        unsafe {
+            libc::setsockopt(stream.as_raw_fd(), libc::SOL_SOCKET, libc::SO_KEEPALIVE, [1_i32].as_ptr().cast(), 4)
+        };
         faults(Fault::Crash, 1);
         limit_outages(Duration::MAX, SECOND / 100);
         let _ = request(stream, "a").await;

@@ -11,7 +11,7 @@ use crate::{
         address::{self, needs_query},
         descriptor::{self, at_once, is_blocking, is_ready},
     },
-    turns::Sim,
+    turns::{Sim, incident::Faults},
     wire::{Disruption, Fact, Fault, Site},
 };
 use libc::{addrinfo, c_char, c_void, sockaddr};
@@ -82,7 +82,7 @@ impl Descriptor<'_> {
             );
         }
         let peer = self.sim.devices.hosts.destination(self.sim.scheduler, socket, address::read(to))?;
-        let injected = self.sim.inject_before(Call::Connect(peer.host)).map(|it| it.disruption);
+        let injected = Faults::of(self.sim).inject_before(Call::Connect(peer.host)).map(|it| it.disruption);
         self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, peer.host, site);
         let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
         let answer = match (

@@ -16,7 +16,7 @@ use crate::{
         address,
         descriptor::{is_blocking, is_ready, is_stream},
     },
-    turns::Sim,
+    turns::{Sim, incident::Faults},
     wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Site, Switch},
 };
 use libc::{iovec, msghdr};
@@ -215,7 +215,7 @@ impl Transfer<'_> {
             return Ok(bytes.len() as isize);
         }
         if let Some(peer) = peer.filter(|_| connection.is_none()) {
-            if self.sim.inject_before(Call::Send(peer.host, bytes.len())).is_some()
+            if Faults::of(self.sim).inject_before(Call::Send(peer.host, bytes.len())).is_some()
                 || self.sim.scheduler.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0
             {
                 self.sim.scheduler.kernel_now().reset(socket);
@@ -254,7 +254,7 @@ impl Transfer<'_> {
         };
         let me = &self.sim.scheduler.kernel.sockets[socket];
         let (host, class) = (me.host, ancillary::class(me, message, to.address.is_ipv4()));
-        let injected = self.sim.inject_before(Call::Datagram(to.host, buffers::length(message)));
+        let injected = Faults::of(self.sim).inject_before(Call::Datagram(to.host, buffers::length(message)));
         self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, to.host, site);
         let is_lost = self.sim.scheduler.kernel_now().cut_until(host, to.host).is_some()
             || self.sim.devices.hosts.partition(self.sim.scheduler, host, to.host, site).is_some()

@@ -94,7 +94,7 @@ impl Hosts {
         let directions = scheduler.choose_fault(Fault::PartialPartition, site, &[&one_way, &two_way]);
         let heals = scheduler.clock.after(length);
         for (from, to) in [(from, to), (to, from)].into_iter().take(directions as usize) {
-            scheduler.kernel.cut(from, to, heals);
+            scheduler.kernel.links.cut(from, to, heals);
         }
     }
 

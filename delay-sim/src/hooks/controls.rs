@@ -1,6 +1,6 @@
 //! Answers the requests that a test makes itself. `wire/control.rs` says what each means.
 
-use super::slice::Slice;
+use super::{script::follow_script, slice::Slice};
 use crate::{
     devices::{fault_points::Before, hosts::NodeEnd, incident::Injector},
     machine::frames,
@@ -58,7 +58,7 @@ impl Sim {
                 return self.devices.hosts.ends.remove(&host) == Some(NodeEnd::Crashed);
             }
             (Control::MayCrash, _) => self.crash_point(Before::Output),
-            (Control::Script, _) => return self.follow_script(text).is_some(),
+            (Control::Script, _) => return follow_script(self, text).is_some(),
             (Control::LimitOutages, _) => {
                 let limits = text.split_once(' ').map(|(a, b)| [a, b].map(|it| it.parse().unwrap_or(u64::MAX)));
                 self.scheduler.budgets.outage_limits =

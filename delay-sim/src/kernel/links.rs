@@ -44,45 +44,47 @@ pub(crate) struct Links {
     pub(super) held_datagrams: Vec<Addressed>,
 }
 
-impl Kernel {
+impl Links {
     /// Nothing passes from one host to the other until the time `heals`.
     pub(crate) fn cut(&mut self, from: usize, to: usize, heals: u64) {
-        self.links.cuts.insert((from, to), heals);
+        self.cuts.insert((from, to), heals);
     }
 
+    pub(crate) fn barrier(&self, link: Link) -> Option<Barrier> {
+        self.barriers.get(&link).copied()
+    }
+
+    /// The nanoseconds that the next packet on `link` takes. Earlier traffic has no influence, so that an incident keeps its
+    /// course when one of its faults is left out.
+    pub(super) fn latency(&mut self, link @ (from, to): Link, now: u64) -> u64 {
+        let fixed = self.latencies.get(&link).copied().unwrap_or(0);
+        let Some((seed, most)) = self.jitter.filter(|_| from != to) else { return fixed };
+        let (now, last) = (now / MILLISECOND, self.last_packets.entry(link).or_default());
+        *last = (now, if last.0 == now { last.1 + 1 } else { 0 });
+        let lot = [from as u64, to as u64, now, last.1].into_iter().fold(seed, mix);
+        fixed + lot % (u64::from(most) + 1) * MILLISECOND
+    }
+}
+
+impl Kernel {
     /// If this direction is cut: until when.
     pub(crate) fn cut_until(&self, from: usize, to: usize) -> Option<u64> {
-        match self.barrier((from, to)) {
+        match self.links.barrier((from, to)) {
             Some(Barrier::Cut) => Some(UNTIL_LIFTED),
             _ => self.links.cuts.get(&(from, to)).copied().filter(|heals| *heals > self.now),
         }
     }
 
-    pub(crate) fn barrier(&self, link: Link) -> Option<Barrier> {
-        self.links.barriers.get(&link).copied()
-    }
-
     /// Replaces all barriers, and sends what those that are lifted have held back.
     pub(crate) fn set_barriers(&mut self, barriers: BTreeMap<Link, Barrier>) {
         let mut changed = std::mem::replace(&mut self.links.barriers, barriers);
-        changed.retain(|link, barrier| self.barrier(*link) != Some(*barrier));
+        changed.retain(|link, barrier| self.links.barrier(*link) != Some(*barrier));
         if !changed.is_empty() {
             self.resume_streams(|link| changed.contains_key(&link));
             for datagram in std::mem::take(&mut self.links.held_datagrams) {
                 self.route_datagram(datagram, 0);
             }
         }
-    }
-
-    /// The nanoseconds that the next packet on `link` takes. Earlier traffic has no influence, so that an incident keeps its
-    /// course when one of its faults is left out.
-    pub(super) fn latency(&mut self, link @ (from, to): Link) -> u64 {
-        let fixed = self.links.latencies.get(&link).copied().unwrap_or(0);
-        let Some((seed, most)) = self.links.jitter.filter(|_| from != to) else { return fixed };
-        let (now, last) = (self.now / MILLISECOND, self.links.last_packets.entry(link).or_default());
-        *last = (now, if last.0 == now { last.1 + 1 } else { 0 });
-        let lot = [from as u64, to as u64, now, last.1].into_iter().fold(seed, mix);
-        fixed + lot % (u64::from(most) + 1) * MILLISECOND
     }
 
     /// Lets `packet` arrive at this time, which may be now.

@@ -22,8 +22,8 @@ use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     net::{IpAddr, SocketAddr},
 };
-pub(crate) use tcp::Answer;
-use tcp::Stream;
+pub(crate) use tcp::{Answer, power_cuts::cut_power};
+use tcp::{Stream, power_cuts};
 use timer::Timer;
 pub(crate) use udp::Datagram;
 
@@ -202,8 +202,8 @@ impl Kernel {
                 Some((_, Due::Timer(timer))) => self.wake(Object::Timer(timer), IN),
                 Some((_, Due::Syn(socket, tries))) => self.ask(socket, tries),
                 Some((_, Due::Release(socket))) => self.flush(socket),
-                Some((_, Due::Probe(socket))) => self.probe(socket),
-                Some((_, Due::GiveUp(socket))) => self.give_up(socket),
+                Some((_, Due::Probe(socket))) => power_cuts::probe(self, socket),
+                Some((_, Due::GiveUp(socket))) => power_cuts::give_up(self, socket),
                 None => {}
             }
         }

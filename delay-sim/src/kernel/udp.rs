@@ -78,12 +78,12 @@ impl Kernel {
 
     pub(super) fn route_datagram(&mut self, datagram: Addressed, delay: u64) {
         let link = (datagram.from.host, datagram.to.host);
-        if self.barrier(link).is_some() {
+        if self.links.barrier(link).is_some() {
             self.timeline.iter_mut().for_each(|it| it.activities[datagram.index].is_held = true);
             // A datagram that is sent into a cut does not get here, but one that was held before the cut does.
             return self.links.held_datagrams.push(datagram);
         }
-        let arrival = self.now + delay + self.latency(link);
+        let arrival = self.now + delay + self.links.latency(link, self.now);
         self.launch(Packet::Datagram(datagram), arrival);
     }
 
@@ -95,7 +95,7 @@ impl Kernel {
             self.sockets[receiver].datagrams.push_back(datagram);
             self.wake(Object::Socket(receiver), IN);
         } else if let Some(told) = self.receiver(false, to, from).filter(|told| self.sockets[*told].peer.is_some())
-            && self.barrier((to.host, from.host)) != Some(Barrier::Cut)
+            && self.links.barrier((to.host, from.host)) != Some(Barrier::Cut)
         {
             // The refusal is a packet too, so another socket on the sender's port may get it.
             self.sockets[told].error = libc::ECONNREFUSED;

@@ -3,7 +3,7 @@
 //! The crash of a workload that shares threads with its test is *deferred* (`scheduler/workloads.rs`). The crash only chooses the state
 //! of the disk, and everything runs on. Once the workload has ended, its later changes are undone and the files get that state.
 
-use super::Sim;
+use super::{Sim, incident::Faults};
 use crate::{
     devices::{disk::crash::Crash, fault_points::Before, incident::Call, outages::Outage},
     machine::frames,
@@ -104,7 +104,8 @@ impl Sim {
         if before != Before::Output {
             let host = self.scheduler.me().host;
             self.scheduler.workloads.uses_disk(host, &mut self.scheduler.facts);
-            self.inject_at_crash_point(if before == Before::FileCall { Call::Write } else { Call::Sync }, before);
+            Faults::of(self)
+                .inject_at_crash_point(if before == Before::FileCall { Call::Write } else { Call::Sync }, before);
         }
         let host = self.scheduler.disk_host();
         if host == 0 || self.files.has_deferred_crash() {

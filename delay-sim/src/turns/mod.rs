@@ -13,7 +13,7 @@
 pub(crate) mod callers;
 pub(crate) mod crashes;
 mod files;
-mod incident;
+pub(crate) mod incident;
 mod steps;
 mod waits;
 mod workers;
@@ -30,6 +30,7 @@ use crate::{
     scheduler::Scheduler,
     wire::Fact,
 };
+use incident::Faults;
 use std::{
     cell::Cell,
     ptr,
@@ -147,7 +148,7 @@ impl Sim {
     fn next_process(&mut self) -> usize {
         loop {
             if self.scheduler.alarm.is_some_and(|time| time <= self.scheduler.clock.now()) {
-                self.end_outages();
+                Faults::of(self).end_outages();
             }
             if self.scheduler.has_kernel_news() {
                 self.outside.deliver_simulated(self.scheduler);
@@ -162,7 +163,7 @@ impl Sim {
                 return process;
             }
             if !self.deliver()
-                && !self.inject_when_idle()
+                && !Faults::of(self).inject_when_idle()
                 && !self.outside.await_outside(self.scheduler, self.devices)
                 && !self.scheduler.idle()
             {

@@ -1,10 +1,16 @@
 //! Scripted faults and random incidents, on the programs of `tests/unchanged/clusters.rs`.
 
-use crate::support::unchanged::{SERVICE, explore};
+use crate::support::{
+    simulator::Simulator,
+    unchanged::{SERVICE, explore},
+};
+use delay_driver::budget::Budget;
+use delay_sim::wire::{Draw, Fact, Reply, Sample, Schedule};
+use std::time::Duration;
 
 #[test]
 fn the_controls_of_a_node_do_what_they_say() {
-    explore("4", "clusters::scripted").ends_with(0).says(&["5 tests run: 5 passed"]);
+    explore("30", "clusters::scripted").ends_with(0).says(&["5 tests run: 5 passed"]);
 }
 
 #[test]
@@ -63,4 +69,27 @@ fn the_count_of_faults_is_what_the_program_has_seen() {
     losses.remove(23);
     let lost: u32 = losses.iter().sum();
     outcome.says(&["20 random incidents", &format!("{lost} faults ({lost} drop)")]);
+}
+
+#[test]
+fn the_incident_that_a_sample_reports_repeats_the_sample() {
+    let mut simulator = Simulator::start_matching(&SERVICE, "clients_reach_both_groups");
+    let mut run = |incident: &str, seed, draw| {
+        let settings =
+            format!("tokio prr as-written crash=2 drop=1 pause=1 partial-partition=1 revision=5 incident={incident}");
+        let schedule = Schedule { draw, ..Schedule::new(settings.parse().unwrap(), seed, Vec::new()) };
+        let mut replies = simulator.run(&schedule, Budget::default().limits(Duration::MAX));
+        replies.retain(|it| matches!(it, Reply::Totals(_) | Reply::Fact(Fact::Incident | Fact::Scale, _)));
+        let text =
+            replies.iter().rev().find_map(|it| if let Reply::Fact(_, text) = it { Some(text.clone()) } else { None });
+        (text.unwrap(), replies)
+    };
+    let scale = run("", 0, Some(Draw::Measure)).0.parse().unwrap();
+    for seed in 0..60 {
+        // The smaller limits on steps cut outages short.
+        let sample =
+            Sample { scale, steps: 2_000 + 100 * seed, most_faults: 9, may_have_latency: true, is_long: false };
+        let (incident, drawn) = run("", seed.into(), Some(Draw::Sample(sample)));
+        assert_eq!(run(&incident, seed.into(), None).1, drawn);
+    }
 }

@@ -9,7 +9,7 @@ use std::{
     process::{Child, ChildStdout, Stdio},
 };
 
-/// The only test of a package, waiting for schedules.
+/// One test of a package, waiting for schedules.
 pub(crate) struct Simulator {
     child: Child,
     replies: Lines<BufReader<ChildStdout>>,
@@ -22,7 +22,12 @@ pub(crate) struct Simulator {
 impl Simulator {
     /// Builds `project` and starts its test.
     pub(crate) fn start(project: &Project) -> Self {
-        let listed = project.delay(&["list", "--message-format=json"]).ends_with(0).stdout;
+        Self::start_matching(project, "")
+    }
+
+    /// The same for the first test whose name contains `filter`.
+    pub(crate) fn start_matching(project: &Project, filter: &str) -> Self {
+        let listed = project.delay(&["list", filter, "--message-format=json"]).ends_with(0).stdout;
         let test = &serde_json::from_str::<serde_json::Value>(&listed).unwrap()["tests"][0];
         let binary = test["binary-path"].as_str().unwrap().replace("TARGET", &Project::target().to_string_lossy());
         let (temporary, output) = (project.path("temporary"), project.path("output"));

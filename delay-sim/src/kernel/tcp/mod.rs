@@ -3,6 +3,8 @@
 //! A partial partition holds back bytes and closes in the cut direction, and the acknowledgements for the other direction. So in
 //! the other direction one more segment arrives, and the rest waits for its acknowledgement. A handshake needs both directions.
 
+pub(super) mod power_cuts;
+
 use super::{
     ANY, Due, HUP, IN, Kernel, OUT, Object, Socket,
     links::{Link, Packet, UNTIL_LIFTED},
@@ -16,9 +18,6 @@ const SECOND: u64 = 1_000_000_000;
 /// Linux's defaults: after the last try, which ends 127 s after the first, a connect times out.
 const SYN_TRIES: u32 = 7;
 const BACKLOG_MAX: usize = 4096;
-
-/// The options of keepalive with Linux's defaults: the seconds before the first probe and between probes, and their number.
-const KEEPALIVE: [(i32, u64); 3] = [(libc::TCP_KEEPIDLE, 7_200), (libc::TCP_KEEPINTVL, 75), (libc::TCP_KEEPCNT, 9)];
 
 /// About what the two sides buffer on loopback, unless the program says otherwise.
 const SEND_BYTES: usize = 2 << 20;
@@ -191,7 +190,7 @@ impl Kernel {
                 *self.stream(socket) =
                     Stream { state: State::Connecting, answer, is_unreported: true, ..Stream::default() };
                 let here = self.sockets[socket].host;
-                match self.latency((here, to.host)) + self.latency((to.host, here)) {
+                match self.links.latency((here, to.host), self.now) + self.links.latency((to.host, here), self.now) {
                     0 => self.ask(socket, 0),
                     round_trip => _ = self.agenda.insert((self.now + round_trip, Due::Syn(socket, 0))),
                 }
@@ -341,7 +340,7 @@ impl Kernel {
     }
 
     fn held_until(&self, from: usize, to: usize) -> Option<u64> {
-        self.barrier((from, to)).map(|_| UNTIL_LIFTED).or(self.cut_until(from, to))
+        self.links.barrier((from, to)).map(|_| UNTIL_LIFTED).or(self.cut_until(from, to))
     }
 
     /// Notes that a socket sends a segment. If a partial partition holds the segment back: until when.
@@ -398,7 +397,7 @@ impl Kernel {
 
     fn launch_segment(&mut self, socket: usize, segment: Segment) {
         let link = self.hosts(socket);
-        let arrival = (self.now + self.latency(link)).max(self.stream(socket).last_arrival);
+        let arrival = (self.now + self.links.latency(link, self.now)).max(self.stream(socket).last_arrival);
         self.stream(socket).last_arrival = arrival;
         self.launch(Packet::Segment(socket, segment), arrival);
     }
@@ -418,57 +417,10 @@ impl Kernel {
 
     fn answer_with_reset(&mut self, socket: usize) {
         let link = self.hosts(socket);
-        if self.barrier(link).is_some() {
+        if self.links.barrier(link).is_some() {
             self.transmit(socket, Segment::Reset, 0);
         } else {
             self.launch_segment(socket, Segment::Reset);
-        }
-    }
-
-    /// `host` forgets its connections, and what it has not sent yet. A peer learns of that only by sending something.
-    pub(crate) fn cut_power(&mut self, host: usize) {
-        for socket in 0..self.sockets.len() {
-            let me = &self.sockets[socket];
-            if me.host != host
-                || !me.stream.as_ref().is_some_and(|it| it.state == State::Connected || !it.held.is_empty())
-            {
-                continue;
-            }
-            let unsent = self.stream(socket).held.iter().filter(|it| it.is_recorded()).count();
-            self.timeline.iter_mut().for_each(|it| it.discard(socket, unsent));
-            let stream = self.stream(socket);
-            (stream.state, stream.is_forgotten, stream.held) = (State::Done, true, VecDeque::new());
-            let other = stream.other;
-            if self.available(socket) > self.sockets[socket].buffer(libc::SO_RCVBUF, RECEIVE_BYTES)
-                || self.stream(other).was_full
-            {
-                // The peer has bytes that are not acknowledged, and keeps asking for room.
-                self.probe(other);
-            }
-            let peer = &self.sockets[other];
-            if peer.option(libc::SOL_SOCKET, libc::SO_KEEPALIVE, 0) != 0 {
-                let [idle, interval, probes] =
-                    KEEPALIVE.map(|(name, usual)| match peer.option(libc::IPPROTO_TCP, name, 0) {
-                        0 => usual,
-                        chosen => chosen as u64,
-                    });
-                let first = self.now + idle * SECOND;
-                self.agenda
-                    .extend([(first, Due::Probe(other)), (first + interval * probes * SECOND, Due::GiveUp(other))]);
-            }
-        }
-    }
-
-    /// The peer of `socket` has lost power, and answers a probe with a reset once it is back.
-    pub(super) fn probe(&mut self, socket: usize) {
-        if let Some(other) = self.other_end(socket) {
-            self.answer_with_reset(other);
-        }
-    }
-
-    pub(super) fn give_up(&mut self, socket: usize) {
-        if self.sockets[socket].is(State::Connected) {
-            self.fail(socket, libc::ETIMEDOUT);
         }
     }
 
@@ -665,7 +617,7 @@ mod tests {
     #[test]
     fn a_cut_holds_back_its_direction_and_all_but_one_segment_of_the_other() {
         let (mut kernel, client, server) = remote_connection();
-        kernel.cut(1, 0, 30 * SECOND);
+        kernel.links.cut(1, 0, 30 * SECOND);
         for (socket, bytes) in [(client, b"a"), (server, b"x"), (client, b"b"), (server, b"y")] {
             kernel.send_bytes(socket, bytes, 0).unwrap();
         }
@@ -679,7 +631,7 @@ mod tests {
     #[test]
     fn neither_a_close_nor_a_reset_passes_a_cut() {
         let (mut kernel, client, server) = remote_connection();
-        kernel.cut(1, 0, 30 * SECOND);
+        kernel.links.cut(1, 0, 30 * SECOND);
         kernel.close(client.try_into().unwrap());
         assert_eq!([(); 2].map(|()| kernel.send_bytes(server, b"x", 0)), [Ok(1); 2]);
         assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
@@ -691,7 +643,7 @@ mod tests {
     fn bytes_that_a_partition_releases_wait_for_a_later_cut() {
         let (mut kernel, client, server) = remote_connection();
         kernel.send_bytes(client, b"held", 30 * SECOND).unwrap();
-        kernel.cut(1, 0, 40 * SECOND);
+        kernel.links.cut(1, 0, 40 * SECOND);
         kernel.advance(30 * SECOND);
         assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
         kernel.advance(40 * SECOND);
@@ -705,7 +657,7 @@ mod tests {
             listener(&mut kernel, 1);
             let client = socket(&mut kernel);
             kernel.sockets[client].host = 1;
-            kernel.cut(from, to, 30 * SECOND);
+            kernel.links.cut(from, to, 30 * SECOND);
             assert_eq!(connect(&mut kernel, client), Err(libc::EINPROGRESS));
             while let Some(due) = kernel.next_due() {
                 kernel.advance(due);
