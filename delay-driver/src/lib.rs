@@ -8,6 +8,7 @@
 //! - `random_incidents.rs` comes first in a test that allows faults. [`fault_counts`] keeps the tally of all injected faults.
 //! - [`races`] makes scenarios of the calls that a test only runs one after another. `serial.rs` judges their outcomes.
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
+//! - [`alone`] measures one strategy in place of those searches.
 //! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`incident`] replays a saved schedule, and searches around it after an edit.
@@ -15,6 +16,7 @@
 //! - [`statement`] says what was covered if nothing has failed.
 
 mod allowance;
+pub mod alone;
 pub mod budget;
 mod distinct;
 pub mod driver;

@@ -1,110 +1,40 @@
-//! Runs one strategy alone until a schedule fails, for `benches/simulator/strategies.py`. Nothing is minimised or claimed.
-//!
-//! The phases that apply to the test take turns, with one schedule each. No clock ends the search.
+//! Gives all turns of a sampler to one strategy, in order to measure that strategy.
 
 use super::{Sampler, bounded::Priority, shared::Strategy};
-use crate::{
-    allowance,
-    budget::Budget,
-    driver::{Driver, Runner},
-    phases::may_use_several_threads,
-    random_incidents::{self, Incidents},
-    risk::Risk,
-    survey::Survey,
-};
-use delay_sim::wire::{Limits, Schedule, Settings, Switch};
-use std::{collections::VecDeque, io, time::Duration};
+use crate::budget::Budget;
+use delay_sim::wire::{Schedule, Settings};
+use std::io;
 
 type Choose = fn(&mut Sampler) -> Option<Schedule>;
 
-/// What a strategy has spent.
-#[derive(Default)]
-struct Spent {
-    schedules: u64,
-    work: u64,
-}
-
-impl Spent {
-    fn is_within(&self, budget: &Budget) -> bool {
-        budget.samples.is_none_or(|most| self.schedules < most) && self.work < allowance::WORK_MAX
+impl Sampler {
+    /// A sampler whose strategies do not wait for the samples to end.
+    pub(crate) fn eager(settings: Settings, budget: &Budget) -> Self {
+        let priority = if settings.has_lateness() { Priority::Never } else { Priority::BeforeSamples };
+        let mut sampler = Self::new(settings, budget);
+        (sampler.bounded.priority, sampler.shared.allowance.work) = (priority, 0);
+        sampler.hurry();
+        sampler
     }
-}
 
-/// The number of the first failing schedule of the strategy `name`, within the budget's samples and the work of a default search.
-///
-/// The strategy `none` runs only the default schedule of each phase.
-pub fn first_failure<R: Runner>(driver: &mut Driver<R>, survey: &Survey, name: &str) -> io::Result<Option<u64>> {
-    let choose: Choose = match name {
-        "none" => |_| None,
-        "faults" => |it| it.faults.next(&mut it.shared),
-        "sweeps" => |it| it.sweeps.next(&mut it.shared),
-        "baseline" => |it| it.baseline.next(&mut it.shared),
-        "bounded" => |it| it.bounded.next(&mut it.shared),
-        // This strategy only continues the executions of others.
-        "guided" => |it| it.guided.next(&mut it.shared).or_else(|| it.stratified.next(&mut it.shared)),
-        "stratified" => |it| it.stratified.next(&mut it.shared),
-        "incidents" => return first_failing_incident(driver, survey),
-        _ => return Err(io::Error::other(format!("the simulator has no strategy `{name}`"))),
-    };
-    let mut samplers: VecDeque<_> = phase_settings(survey).map(|it| eager_sampler(it, &driver.budget)).collect();
-    let mut spent = Spent::default();
-    while let Some(mut sampler) = samplers.pop_front().filter(|_| spent.is_within(&driver.budget)) {
-        let schedule = if sampler.coverage().schedules == 0 {
-            sampler.next_schedule()
-        } else {
-            let Some(schedule) = choose(&mut sampler) else { continue };
-            sampler.shared.coverage.schedules += 1;
-            schedule
+    /// The default schedule at first, and then those of the strategy `name` until it has no more.
+    pub(crate) fn next_schedule_of(&mut self, name: &str) -> io::Result<Option<Schedule>> {
+        let choose: Choose = match name {
+            "none" => |_| None,
+            "faults" => |it| it.faults.next(&mut it.shared),
+            "sweeps" => |it| it.sweeps.next(&mut it.shared),
+            "baseline" => |it| it.baseline.next(&mut it.shared),
+            "bounded" => |it| it.bounded.next(&mut it.shared),
+            // This strategy only continues the executions of others.
+            "guided" => |it| it.guided.next(&mut it.shared).or_else(|| it.stratified.next(&mut it.shared)),
+            "stratified" => |it| it.stratified.next(&mut it.shared),
+            _ => return Err(io::Error::other(format!("the simulator has no strategy `{name}`"))),
         };
-        let limits = Limits { is_proving: sampler.needs_branches(), ..driver.budget.limits(Duration::MAX) };
-        let execution = driver.run(&schedule, limits)?;
-        spent.schedules += 1;
-        spent.work += allowance::work(&execution);
-        if driver.is_new_failure(&schedule, &execution)? {
-            return Ok(Some(spent.schedules));
+        if self.coverage().schedules == 0 {
+            return Ok(Some(self.next_schedule()));
         }
-        sampler.learn(&schedule, &execution);
-        samplers.push_back(sampler);
+        let schedule = choose(self);
+        self.shared.coverage.schedules += u64::from(schedule.is_some());
+        Ok(schedule)
     }
-    Ok(None)
-}
-
-fn first_failing_incident<R: Runner>(driver: &mut Driver<R>, survey: &Survey) -> io::Result<Option<u64>> {
-    if !random_incidents::applies(&survey.first) {
-        return Ok(None);
-    }
-    let Some(incidents) = Incidents::measure(driver, &survey.default.settings)? else { return Ok(None) };
-    let mut spent = Spent::default();
-    while spent.is_within(&driver.budget) {
-        spent.schedules += 1;
-        let schedule = incidents.sample(&driver.budget, spent.schedules);
-        let execution = driver.run_to_end(&schedule)?;
-        spent.work += allowance::work(&execution);
-        if driver.is_new_failure(&schedule, &execution)? {
-            return Ok(Some(spent.schedules));
-        }
-    }
-    Ok(None)
-}
-
-/// The test as it is written, on several threads, with a late task in both flavors, and with forced yields.
-fn phase_settings(survey: &Survey) -> impl Iterator<Item = Settings> {
-    let has_threads = may_use_several_threads(&survey.first);
-    let phases = [
-        Some(survey.default.settings.clone()),
-        has_threads.then(|| Risk::excluded(&Risk::SIDE_SEARCHES, &survey.requested)),
-        survey.lateness_settings().map(|it| it.with(Switch::AsWritten)),
-        survey.lateness_settings().filter(|_| has_threads),
-        survey.yield_settings(),
-    ];
-    phases.into_iter().flatten()
-}
-
-/// A sampler whose strategies do not wait for the samples to end.
-fn eager_sampler(settings: Settings, budget: &Budget) -> Sampler {
-    let priority = if settings.has_lateness() { Priority::Never } else { Priority::BeforeSamples };
-    let mut sampler = Sampler::new(settings, budget);
-    (sampler.bounded.priority, sampler.shared.allowance.work) = (priority, 0);
-    sampler.hurry();
-    sampler
 }

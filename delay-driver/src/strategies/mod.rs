@@ -15,7 +15,7 @@
 //! Turns are counted in schedules and steps. Real time matters in two ways: after an eighth of the test's time the untried
 //! places come first, and a default search takes a test for slow if its first schedule was (`allowance.rs`).
 
-pub mod alone;
+mod alone;
 mod baseline;
 mod bounded;
 mod faults;

@@ -3,10 +3,10 @@
 use super::session::{Ended, Session};
 use crate::unchanged::settings_file::FILE;
 use delay_driver::{
+    alone,
     execution::Execution,
     phases,
     statement::{CLAUSE_SEPARATOR, Statement},
-    strategies::alone,
     survey::{Stop, Survey},
 };
 use delay_formats::protocol::{Event, Verdict};
