@@ -52,7 +52,7 @@ impl Connection {
                 Some(Reply::Swept(swept)) => execution.swept.push(swept),
                 Some(Reply::Taken(taken)) => execution.taken.push(taken),
                 Some(Reply::Event(event)) => execution.events.push(event),
-Some(Reply::Activity(activity)) => execution.timeline.push(activity),
+                Some(Reply::Activity(activity)) => execution.timeline.push(activity),
                 Some(Reply::Stack(stack)) => execution.stacks.push(stack),
                 Some(Reply::Callable(callable)) => execution.callables.push(callable),
                 Some(Reply::Call(call)) => execution.calls.push(call),

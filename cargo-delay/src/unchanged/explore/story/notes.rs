@@ -67,7 +67,7 @@ impl Story<'_> {
             return self.saved_notes(&[]);
         }
         let without_names =
-            |note: Note| Note { text: Vec::from_iter(note.text.split('`').step_by(2)).join("a file"), ..note };
+            |note: Note| Note { text: note.text.split('`').step_by(2).collect::<Vec<_>>().join("a file"), ..note };
         self.timeline_notes(None).into_iter().map(without_names).collect()
     }
 

@@ -71,8 +71,8 @@ impl<'a> Story<'a> {
     /// Such as "of a at 7 ms", if the timeline has a crash whose state of the disk is chosen at this `step`.
     pub(super) fn crash_at(&self, step: u32) -> Option<String> {
         let is_it = |it: &&Activity| it.act == Act::Crash && (it.step..=it.step + 1).contains(&step);
-        let (crashes, hosts) = (Vec::from_iter(self.execution.timeline.iter().filter(is_it)), self.execution.hosts());
-        let crashes: Vec<_> = crashes.iter().map(|it| format!("of {} at {} ms", hosts[it.host], it.time)).collect();
+        let (crashes, hosts) = (self.execution.timeline.iter().filter(is_it), self.execution.hosts());
+        let crashes: Vec<_> = crashes.map(|it| format!("of {} at {} ms", hosts[it.host], it.time)).collect();
         (!crashes.is_empty()).then(|| super::listed(&crashes))
     }
 
