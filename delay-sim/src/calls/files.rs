@@ -6,7 +6,7 @@ use crate::{
     machine::errno::{answer, errno, fail},
     real::{
         descriptor::{self, is_open},
-        files::{At, Operation, descriptor_path, regular_file, resolve},
+        files::{At, Operation, descriptor_path, narrate_sync, regular_file, resolve},
     },
     turns::Sim,
     wire::Rule,
@@ -205,7 +205,7 @@ impl Descriptor<'_> {
             // The write is durable once it has returned, but a crash can still tear it.
             self.sim.crash_point(Before::Sync(Some(file)));
             self.sim.files.disk.sync_range(file, start..start + written as u64);
-            self.sim.narrate_sync(Some(&descriptor_path(fd)));
+            narrate_sync(self.sim.scheduler, Some(&descriptor_path(fd)));
         }
         written
     }

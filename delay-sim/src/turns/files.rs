@@ -5,8 +5,8 @@ use crate::{
     devices::{disk::Inode, fault_points::Before},
     history::races::Use,
     machine::{errno::fail, frames},
-    real::files::{Operation, descriptor_path, shown},
-    wire::{Act, FILES, Fault, Kind, Site},
+    real::files::{Operation, descriptor_path, narrate_sync},
+    wire::{FILES, Fault, Kind, Site},
 };
 use std::{ops::Range, path::Path};
 
@@ -78,7 +78,7 @@ impl Sim {
             let result = self.files.drop_dirty_blocks(self.scheduler, inode);
             self.after_restoring(result);
         })?;
-        self.narrate_sync(Some(path));
+        narrate_sync(self.scheduler, Some(path));
         match bytes {
             Some(bytes) => self.files.disk.sync_range(inode, bytes),
             None => self.files.disk.sync(inode),
@@ -93,14 +93,6 @@ impl Sim {
         self.files.record_stores(self.scheduler);
         let host = self.scheduler.disk_host();
         self.files.disk.sync_host(host);
-        self.narrate_sync(None);
-    }
-
-    /// Adds the sync of one file, or of all, to the timeline of a node.
-    pub(crate) fn narrate_sync(&mut self, path: Option<&Path>) {
-        let host = self.scheduler.disk_host();
-        if let Some(timeline) = self.scheduler.timeline().filter(|_| host != 0) {
-            timeline.add(Act::Sync, (host, host), &path.map_or_else(|| "all files".to_owned(), shown));
-        }
+        narrate_sync(self.scheduler, None);
     }
 }

@@ -2,7 +2,10 @@
 
 use super::{
     session::Session,
-    story::{Story, calls_in_title, fault_name, saved_messages},
+    story::{
+        Story, calls_in_title,
+        timeline::{fault_name, saved_messages},
+    },
 };
 use delay_driver::{
     execution::Execution,

@@ -81,7 +81,7 @@ fn opened_path(path: &Path) -> Option<PathBuf> {
 }
 
 /// The last part of a path, as a report shows it. The rest is often a temporary directory with a random name.
-pub(crate) fn shown(path: &Path) -> String {
+fn shown(path: &Path) -> String {
     let target = opened_path(path);
     let name = target.as_deref().unwrap_or(path).file_name().unwrap_or_default().to_string_lossy();
     format!("`{}`", name.trim_end_matches(" (deleted)").escape_debug())
@@ -105,6 +105,14 @@ unsafe fn note_shared_file(scheduler: &mut Scheduler, name: At) {
     let path = resolve(name).ancestors().find_map(|path| path.canonicalize().ok()).unwrap_or_default();
     if path != Path::new("/dev/null") && !env::temp_dir().canonicalize().is_ok_and(|own| path.starts_with(own)) {
         scheduler.facts.learn(Fact::SharesFiles, "");
+    }
+}
+
+/// Adds the sync of one file, or of all, to the timeline of a node.
+pub(crate) fn narrate_sync(scheduler: &mut Scheduler, path: Option<&Path>) {
+    let host = scheduler.disk_host();
+    if let Some(timeline) = scheduler.timeline().filter(|_| host != 0) {
+        timeline.add(Act::Sync, (host, host), &path.map_or_else(|| "all files".to_owned(), shown));
     }
 }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The processes that are watched: those of the open servers, the test's children, and all their descendants.
 #[derive(Default)]
-pub(crate) struct Activity {
+pub(crate) struct ServerActivity {
     /// Each with whether it descends from the test.
     members: BTreeMap<u32, bool>,
     /// Every process that the last scan has seen.
@@ -20,7 +20,7 @@ pub(crate) struct Activity {
     pub(super) has_children: bool,
 }
 
-impl Activity {
+impl ServerActivity {
     pub(super) fn of_servers(processes: impl Iterator<Item = u32>, is_shared: bool) -> Self {
         Self { members: processes.map(|process| (process, false)).collect(), is_shared, ..Self::default() }
     }

@@ -29,7 +29,7 @@ use crate::{
     scheduler::{Scheduler, Wait},
     wire::{Fact, Limits, MILLISECOND, Pace},
 };
-use activity::Activity;
+use activity::ServerActivity;
 use children::is_wait_over;
 use links::Link;
 use std::{collections::BTreeSet, mem, time::Duration};
@@ -71,7 +71,7 @@ pub(crate) struct Outside {
     /// In the order of the connections of [`Servers`].
     pub(crate) links: Vec<Link>,
     pub(crate) quiet_epolls: QuietEpolls,
-    activity: Activity,
+    activity: ServerActivity,
     pub(crate) has_started_child: bool,
     /// The children that the schedule delays, each with the step of its start.
     pub(crate) stopped_children: Vec<(i32, u32)>,
@@ -97,7 +97,7 @@ pub(crate) struct Outside {
 
 impl Outside {
     pub(crate) fn new(access: Access, limits: Limits) -> Self {
-        let activity = Activity::of_servers(access.open.values().flatten().copied(), access.is_shared);
+        let activity = ServerActivity::of_servers(access.open.values().flatten().copied(), access.is_shared);
         let deadline = real_time::now() + milliseconds(limits.milliseconds.into()).saturating_sub(TIME_TO_END);
         Self { access, activity, deadline, ..Self::default() }
     }

@@ -14,7 +14,7 @@ mod page;
 mod places;
 mod report;
 mod requests;
-mod timeline;
+pub(super) mod timeline;
 mod violation;
 mod waits;
 pub(super) mod why;
@@ -27,7 +27,6 @@ use delay_sim::wire::{Effect, Event, Fact, Kind, MAIN, Taken};
 use lines::{Line, Weight};
 pub(super) use outcome::calls_in_title;
 use std::{collections::HashMap, rc::Rc};
-pub(super) use timeline::{fault_name, saved_messages};
 
 /// Begins a line of the violation, so that a trace holds it. The values may be secrets, and are not told.
 pub(super) const NEEDS_VARIABLES: &str = "  note: a replay may need the same values of these environment variables:";
