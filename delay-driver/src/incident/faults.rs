@@ -6,9 +6,10 @@
 use super::{
     Missing, Run, Search,
     alignment::{Alignment, alignments, messages, nudge},
+    first_missing,
 };
 use crate::{allowance, driver::Runner, execution::Execution};
-use delay_sim::wire::{Act, Activity, Disruption, Fact, Injection, Schedule, Stream, mix};
+use delay_sim::wire::{Act, Activity, Disruption, Fact, Schedule, Stream, mix};
 use std::{io, time::Duration};
 
 const ROUNDS: u64 = 8;
@@ -19,12 +20,6 @@ const BEST_ALIGNMENTS: usize = 8;
 
 /// These variants need no stacks, so a step takes a fraction of its usual time.
 const WORK_MAX: u64 = 2 * allowance::WORK_MAX;
-
-/// The index of the first of the `saved` faults that the `execution` has not had in its full strength.
-pub(super) fn first_missing(saved: &[Injection], execution: &Execution) -> Option<usize> {
-    let (mut injected, strength) = (execution.injections(), |it: &Injection| (it.disruption, it.lasts, it.amount));
-    saved.iter().position(|fault| injected.extract_if(.., |it| strength(it) == strength(fault)).next().is_none())
-}
 
 /// Whether a fault has come before `explore_from_here`, where no search would put one.
 fn disturbs_set_up(execution: &Execution) -> bool {

@@ -20,7 +20,7 @@ use crate::{
 };
 pub use alignment::Message;
 use anchors::DETOUR;
-use delay_sim::wire::{Deviation, Explorer, Fact, Label, Limits, Schedule, Settings, mix};
+use delay_sim::wire::{Deviation, Explorer, Fact, Injection, Label, Limits, Schedule, Settings, mix};
 use std::{
     collections::{BTreeMap, HashSet},
     io,
@@ -77,6 +77,12 @@ pub struct Staged {
     pub other_failures: Vec<Run>,
 }
 
+/// The index of the first of the `saved` faults that the `execution` has not had in its full strength.
+fn first_missing(saved: &[Injection], execution: &Execution) -> Option<usize> {
+    let (mut injected, strength) = (execution.injections(), |it: &Injection| (it.disruption, it.lasts, it.amount));
+    saved.iter().position(|fault| injected.extract_if(.., |it| strength(it) == strength(fault)).next().is_none())
+}
+
 impl Incident {
     /// The first part of the incident that did not happen in its `exact` replay.
     fn missing_in(&self, exact: &Execution) -> Option<Missing> {
@@ -87,7 +93,7 @@ impl Incident {
                 return Some(Missing::Race);
             }
         }
-        if let Some(index) = faults::first_missing(self.schedule.injections(), exact) {
+        if let Some(index) = first_missing(self.schedule.injections(), exact) {
             return Some(Missing::Fault(index));
         }
         let untaken = deviations.iter().position(|it| exact.taken.iter().all(|taken| taken.deviation != *it));
