@@ -16,12 +16,12 @@ use std::{collections::BTreeMap, io};
 const SAMPLES_PER_CALL: u64 = 64;
 const SAMPLES_MIN: u64 = 512;
 
-/// The outages of a sample end once it has taken this many times the work of an execution without faults.
-const LENGTH_FACTOR: u64 = 2;
+/// The outages of a sample end once it has taken this share of the work of an execution without faults.
+const LENGTH_PERCENT: u64 = 150;
 
-/// One sample in this many is [`LONG_FACTOR`] times as long, and likewise among those. Together they take as much work as the others.
-const LONG_PERIOD: u64 = 8;
-const LONG_FACTOR: u64 = 4;
+/// One sample in this many may be [`LONG_FACTOR`] times as long, and likewise among those. Together they take at most as much work as the others.
+const LONG_PERIOD: u64 = 16;
+const LONG_FACTOR: u64 = 8;
 
 /// The random incidents of a test, as far as they have got.
 #[derive(Debug)]
@@ -49,7 +49,7 @@ impl Incidents {
     /// The sample with the number `nth`, from 1.
     pub(crate) fn sample(&self, budget: &Budget, nth: u64) -> Schedule {
         let (lot, rank) = (mix(budget.seed, nth), nth.trailing_zeros() / LONG_PERIOD.ilog2());
-        let work = (LENGTH_FACTOR * self.usual_work).saturating_mul(LONG_FACTOR.saturating_pow(rank));
+        let work = (self.usual_work * LENGTH_PERCENT / 100).saturating_mul(LONG_FACTOR.saturating_pow(rank));
         // The rest of the steps is for telling a recovery from a hang.
         let steps = work.min((budget.max_steps / 2).into()) as u32;
         let most_faults = budget.max_delays.unwrap_or(u32::MAX);
