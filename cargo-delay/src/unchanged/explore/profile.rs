@@ -18,9 +18,12 @@ const SHARE_DIVISOR: usize = 10;
 /// its time half that of the server.
 const OUTSIDE_WORK_PER_SAMPLE: u64 = 16_000;
 
-/// Optimising tokio and the test's package takes about a minute, and makes random incidents about a fifth quicker. That pays from this
-/// budget on.
-const LONG_BUDGET: Duration = Duration::from_mins(5);
+/// From this many steps on, a cluster runs out of time before it has had its random incidents. Optimising tokio and the test's package
+/// takes about a minute once, and gives half as many incidents again.
+const CLUSTER_STEPS_MIN: u32 = 20_000;
+
+/// A user who sets a shorter budget wants a quick answer.
+const CLUSTER_TIME_MIN: Duration = Duration::from_secs(10);
 
 impl Session<'_> {
     /// Lists the hot crates of the default execution, `first`, that are not optimised yet. Returns whether there are any.
@@ -57,7 +60,8 @@ impl Session<'_> {
 
 /// The crates to optimise for the random incidents of a test in `package`, to which the user has given this `time`.
 fn hot_in_incidents(first: &Execution, time: Option<Duration>, package: &str) -> Vec<String> {
-    let pays = time >= Some(LONG_BUDGET) && first.has(Fact::HasNodes) && random_incidents::applies(first);
+    let is_long = first.totals.steps >= CLUSTER_STEPS_MIN && time.is_none_or(|time| time >= CLUSTER_TIME_MIN);
+    let pays = is_long && first.has(Fact::HasNodes) && random_incidents::applies(first);
     if pays { vec!["tokio".to_owned(), package.replace('-', "_")] } else { Vec::new() }
 }
 
@@ -67,13 +71,16 @@ mod tests {
 
     #[test]
     fn only_a_long_search_of_a_cluster_has_tokio_and_its_package_optimised() {
-        let facts = [Fact::HasNodes, Fact::AllowedFaults, Fact::UsesNetwork].map(|fact| (fact, String::new())).into();
-        let cluster = Execution { facts, ..Execution::default() };
-        assert_eq!(hot_in_incidents(&cluster, Some(LONG_BUDGET), "my-raft"), ["tokio", "my_raft"]);
-        for (first, time) in
-            [(&cluster, None), (&cluster, Some(LONG_BUDGET / 2)), (&Execution::default(), Some(LONG_BUDGET))]
-        {
-            assert!(hot_in_incidents(first, time, "my-raft").is_empty());
-        }
+        let cluster = [Fact::HasNodes, Fact::AllowedFaults, Fact::UsesNetwork];
+        let hot = |facts: &[Fact], steps, time| {
+            let mut first =
+                Execution { facts: facts.iter().map(|fact| (*fact, String::new())).collect(), ..Execution::default() };
+            first.totals.steps = steps;
+            hot_in_incidents(&first, time, "my-raft")
+        };
+        assert_eq!(hot(&cluster, 50_000, None), ["tokio", "my_raft"]);
+        assert!(hot(&cluster, 5_000, None).is_empty());
+        assert!(hot(&cluster, 50_000, Some(Duration::from_secs(1))).is_empty());
+        assert!(hot(&cluster[1..], 50_000, None).is_empty());
     }
 }

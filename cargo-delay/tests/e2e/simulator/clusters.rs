@@ -16,12 +16,13 @@ fn the_controls_of_a_node_do_what_they_say() {
 #[test]
 fn random_incidents_have_each_kind_of_outage() {
     explore("5000", "clusters::risky --deny outages").ends_with(100).says(&[
-        "closes no connection",
-        "the node stays down",
-        "the partition goes on",
         "only the client reaches the node",
-        "the node stands still",
+        "the node stays down",
         "an old datagram returns",
+        "the partition goes on",
+        "the node stands still",
+        "silent_power_cut",
+        "closes no connection",
         "6 failed",
     ]);
 }
