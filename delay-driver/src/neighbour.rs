@@ -5,7 +5,10 @@ use crate::{
     execution::{Execution, Outcome},
     minimise::Finding,
 };
-use delay_sim::wire::{Candidate, Explorer, Fact, ForcedSelect, Kind, Limits, Schedule, Settings, WITHIN_CALL};
+use delay_sim::{
+    scenario::Tempo,
+    wire::{Candidate, Explorer, Fact, ForcedSelect, Kind, Limits, Schedule, Settings, WITHIN_CALL},
+};
 use std::{cmp::Reverse, collections::HashMap, io, rc::Rc, time::Duration};
 
 /// No further schedule of one kind is tried after this long. A report does not need a passing schedule.
@@ -22,7 +25,7 @@ pub struct Neighbour {
 }
 
 impl<R: Runner> Driver<R> {
-    /// Tries the failing schedule without its last deviation, and then without any. If neither passes, tries in turn: another first
+    /// Tries the failing schedule without its last deviation, and then without any. If neither passes, tries in turn: the serial order of a race, another first
     /// branch in one `select!`, another seed, one more delay, other explorers, and the first schedule that has passed.
     pub fn passing_neighbour(&mut self, finding: &Finding) -> io::Result<Option<Neighbour>> {
         let failing = &finding.schedule;
@@ -30,6 +33,9 @@ impl<R: Runner> Driver<R> {
         let mut shorter = [failing.deviations.len().saturating_sub(1), 0].map(prefix).to_vec();
         shorter.dedup();
         let mut found = self.first_passing(unforced(shorter, failing))?;
+        if found.is_none() {
+            found = self.first_passing(unforced(in_serial_order(finding), failing))?;
+        }
         let Some(passed) = self.passing_schedule.clone().filter(|_| found.is_none()) else { return Ok(found) };
         found = self.first_passing(other_selects(&finding.execution).into_iter().map(|it| (failing.clone(), it)))?;
         if found.is_none() && !self.runner.is_interrupted() {
@@ -73,6 +79,16 @@ impl<R: Runner> Driver<R> {
         }
         Ok(None)
     }
+}
+
+/// If no serial order has the outcome of a `finding`, its calls one after another, in the order in which they have ended.
+fn in_serial_order(Finding { schedule, execution, .. }: &Finding) -> Option<Schedule> {
+    let mut settings = schedule.settings.clone();
+    let scenario = settings.scenario.as_mut().filter(|_| execution.mismatch.is_some())?;
+    let mut order: Vec<usize> = scenario.racing_slots().collect();
+    order.sort_by_key(|slot| execution.calls.get(*slot).map(|call| (call.ended == 0, call.ended)));
+    scenario.serial = Some((order, Tempo::Settled));
+    Some(Schedule::new(settings, schedule.seed, Vec::new()))
 }
 
 fn unforced(

@@ -11,6 +11,7 @@ use crate::{
     search::Searched,
     strategies::Sampler,
 };
+use delay_formats::protocol::Pairs;
 use delay_sim::wire::{Explorer, Fact, Limits, Schedule, Settings, Switch};
 use std::{collections::BTreeSet, io, rc::Rc};
 
@@ -95,6 +96,8 @@ pub struct Survey {
     pub(crate) late: Vec<Searched>,
     pub(crate) yields: Option<Searched>,
     pub(crate) races: Races,
+    /// What has become of the pairs of its requests, if races are on.
+    pub pairs: Option<Pairs>,
     /// The pairs of routes that are not to be raced.
     pub accepted_races: Vec<String>,
     /// The test has had its first pass, and asks for another turn after those of the other tests.
@@ -117,6 +120,7 @@ impl Survey {
             late: Vec::new(),
             yields: None,
             races: Races::default(),
+            pairs: None,
             accepted_races: Vec::new(),
             is_postponed: false,
             sleeps_too_long: false,

@@ -93,6 +93,8 @@ pub struct Access {
     pub is_shared: bool,
     /// A free port is one that is free on the machine, because the test passes it to a child process.
     pub has_real_ports: bool,
+    /// The origins of the databases that the default schedule drops, and that an execution with races must not leave behind.
+    pub disposable: BTreeSet<u64>,
 }
 
 impl fmt::Display for Access {
@@ -105,6 +107,7 @@ impl fmt::Display for Access {
             writeln!(f)?;
         }
         self.closed.iter().try_for_each(|address| writeln!(f, "closed\t{address}"))?;
+        self.disposable.iter().try_for_each(|origin| writeln!(f, "disposable\t{origin}"))?;
         if self.is_shared {
             writeln!(f, "shared")?;
         }
@@ -125,6 +128,7 @@ impl Access {
                     access.open.insert(address.parse().ok()?, processes);
                 }
                 ["closed", address] => drop(access.closed.insert(address.parse().ok()?)),
+                ["disposable", origin] => drop(access.disposable.insert(origin.parse().ok()?)),
                 ["shared"] => access.is_shared = true,
                 ["real ports"] => access.has_real_ports = true,
                 _ => return None,
@@ -151,6 +155,7 @@ mod tests {
             closed: [address("10.0.0.7:1")].into(),
             is_shared: true,
             has_real_ports: true,
+            disposable: [7].into(),
         };
         assert_eq!(Access::parse(&access.to_string()), Some(access));
     }

@@ -86,6 +86,24 @@ named! {
     }
 }
 
+named! {
+    /// Why the requests of a test cannot be raced.
+    Obstacle {
+        Child = "child",
+        NamedServer = "named-server",
+        /// HTTP/2 or TLS on a socket.
+        Encoding = "encoding",
+        /// A tower service that has no hook.
+        Oneshot = "oneshot",
+        /// The test client of a framework whose hook cannot hold requests.
+        LocalClient = "local-client",
+        /// An actix middleware has a type of body that the hook cannot make.
+        BodyType = "body-type",
+        /// actix cannot clone the extensions of a request.
+        Extensions = "extensions",
+    }
+}
+
 impl Role {
     pub fn is_blocking(self) -> bool {
         matches!(self, Self::Blocking | Self::BlockingCancellable)

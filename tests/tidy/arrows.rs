@@ -14,8 +14,11 @@ use std::{
 const TABLES: [&str; 4] = ["arrows", "layers", "folders", "parts"];
 
 /// The command holds these files as text, and compiles them into other crates.
-const COMPILED_ELSEWHERE: [&str; 2] =
-    ["cargo-delay/src/model/watch/hooks.rs", "cargo-delay/src/unchanged/build/hooks.rs"];
+const COMPILED_ELSEWHERE: [&str; 3] = [
+    "cargo-delay/src/model/watch/hooks.rs",
+    "cargo-delay/src/unchanged/build/hooks.rs",
+    "cargo-delay/src/unchanged/build/library_hooks/",
+];
 
 /// A crate or a folder, and one of its top-level modules.
 type Room = (String, String);
@@ -78,8 +81,8 @@ fn the_arrows_of_the_map_are_those_of_the_code() {
     let mut used: BTreeMap<Room, BTreeMap<String, String>> = BTreeMap::new();
     for source in sources() {
         let Some((package, inside)) = source.path.split_once("/src/") else { continue };
-        let is_in_room =
-            !["lib.rs", "main.rs"].contains(&inside) && !COMPILED_ELSEWHERE.contains(&source.path.as_str());
+        let is_in_room = !["lib.rs", "main.rs"].contains(&inside)
+            && !COMPILED_ELSEWHERE.iter().any(|it| source.path.starts_with(it));
         if !is_in_room || inside.contains("/tests/") || allowed.keys().all(|(mapped, _)| mapped != package) {
             continue;
         }

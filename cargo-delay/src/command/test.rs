@@ -104,7 +104,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     if runner.reach {
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
     }
-    Ok(if summary.failures.is_empty() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
+    Ok(if !summary.fails() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
 }
 
 /// Whether the run begins with a provisional build. A checkpoint belongs to one binary, so its search is optimised from the start.

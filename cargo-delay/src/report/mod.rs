@@ -95,6 +95,7 @@ impl<'a, W: Write> Report<'a, W> {
         summary.without_choice += usize::from(run.had_no_choice());
         summary.sequential += usize::from(run.is_sequential());
         summary.databases.extend(&run.story.databases);
+        summary.count_pairs(&run.story);
         match run.status() {
             status @ Status::Risk(_) => summary.risks.push((index, run.elapsed, status)),
             Status::Passed => summary.passed += 1,

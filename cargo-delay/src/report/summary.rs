@@ -1,6 +1,7 @@
 //! What the parts of the report share: how much to say, and how the run went.
 
-use crate::run::outcome::Status;
+use crate::run::outcome::{Status, Story};
+use delay_formats::protocol::Pairs;
 use std::{collections::BTreeMap, time::Duration};
 
 /// How much to say.
@@ -29,6 +30,10 @@ pub(crate) struct Summary {
     pub(crate) sequential: usize,
     /// By the hashes of their names, the databases that the tests have created or dropped, and whether they exist now.
     pub(crate) databases: BTreeMap<u64, bool>,
+    /// The pairs of requests of all tests that have races on.
+    pub(crate) pairs: Option<Pairs>,
+    /// A test that has sent writing requests must not be inconclusive.
+    pub(crate) needs_pairs: bool,
     /// Test, how long it took and its status, of those with a risk.
     pub(crate) risks: Vec<(usize, Duration, Status)>,
     /// Tests whose search was inconclusive.
@@ -42,6 +47,26 @@ pub(crate) struct Summary {
 }
 
 impl Summary {
+    pub(super) fn count_pairs(&mut self, story: &Story) {
+        let Some(Pairs { raced, accepted, left_out, has_writes }) = story.pairs else { return };
+        let all = self.pairs.get_or_insert_default();
+        all.raced += raced;
+        all.accepted += accepted;
+        all.left_out += left_out;
+        all.has_writes |= has_writes;
+        self.needs_pairs |= has_writes && story.terms.as_ref().is_some_and(|(terms, _)| terms.error_if_open.is_some());
+    }
+
+    /// Whether the run is inconclusive, because it has sent writing requests and has neither raced nor accepted a pair.
+    pub(crate) fn races_nothing(&self) -> bool {
+        self.pairs.is_some_and(|pairs| pairs.has_writes && pairs.raced + pairs.accepted == 0)
+    }
+
+    /// Whether a test has failed, or the run as a whole.
+    pub(crate) fn fails(&self) -> bool {
+        !self.failures.is_empty() || self.needs_pairs && self.races_nothing()
+    }
+
     /// How many databases the tests have created and not dropped.
     pub(crate) fn databases_left(&self) -> usize {
         self.databases.values().filter(|exists| **exists).count()

@@ -308,7 +308,7 @@ impl<W: Write> Terminal<W> {
 
     /// The summary, and the failures once more.
     pub(crate) fn finish(&mut self, tests: &[Test], summary: &Summary, elapsed: Duration) -> io::Result<()> {
-        let style = if summary.failures.is_empty() { GOOD } else { ERROR };
+        let style = if summary.fails() { ERROR } else { GOOD };
         writeln!(self.out, "{}", "-".repeat(12))?;
         self.details(&self.footnotes.lines().join("\n"))?;
         if summary.expected > 0 && self.verbosity == Verbosity::Normal {
@@ -317,6 +317,19 @@ impl<W: Write> Terminal<W> {
         writeln!(self.out, "{} {} {}", label("Summary", style), time(elapsed), counts(summary))?;
         for (index, took, status) in summary.risks.iter().chain(&summary.failures) {
             self.status_line(&tests[*index], status, *took)?;
+        }
+        if let Some(pairs) = summary.pairs {
+            let raced = plural(pairs.raced as usize, "pair");
+            self.details(&format!(
+                "requests: {raced} raced, {} accepted, {} left out",
+                pairs.accepted, pairs.left_out
+            ))?;
+        }
+        if summary.races_nothing() {
+            let (style, level) = if summary.needs_pairs { (ERROR, "error") } else { (WARNING, "warning") };
+            self.details(&format!(
+                "{style}{level}{style:#}: the run is inconclusive: its tests sent writing requests, but no pair was raced; -v says why"
+            ))?;
         }
         if summary.pending > 0 {
             let traces = plural_of(summary.pending, "trace waits", "traces wait");

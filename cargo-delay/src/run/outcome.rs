@@ -8,7 +8,7 @@ use delay_formats::{
     memory::KILLED,
     numbers::grouped,
     protocol::{
-        Envelope, ErrorKind, Event, Finding, Finished, Pin, Progress, Reach, Replayed, SetAside, Terms, VERSION,
+        Envelope, ErrorKind, Event, Finding, Finished, Pairs, Pin, Progress, Reach, Replayed, SetAside, Terms, VERSION,
         Verdict, covered::Stop,
     },
 };
@@ -51,6 +51,8 @@ pub(crate) struct Story {
     pub(crate) risks: BTreeSet<String>,
     /// By the hashes of their names, the databases that it has created or dropped, and whether they exist now.
     pub(crate) databases: BTreeMap<u64, bool>,
+    /// Its pairs of requests, if races are on.
+    pub(crate) pairs: Option<Pairs>,
     /// The end.
     pub(crate) finished: Option<Finished>,
     /// Why what was told cannot be trusted.
@@ -108,6 +110,7 @@ impl Story {
             Event::Cause { title, key } => drop(self.causes.insert(title, key)),
             Event::Risk { kind } => drop(self.risks.insert(kind)),
             Event::Database { name, exists } => drop(self.databases.insert(name, exists)),
+            Event::Pairs(pairs) => self.pairs = Some(pairs),
             Event::Finished(finished) => {
                 if matches!(finished.verdict, Verdict::Error { kind: ErrorKind::Nondeterministic, message: _ }) {
                     // Their schedules are not what made the test fail.

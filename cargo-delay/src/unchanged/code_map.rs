@@ -26,7 +26,7 @@ const CLASSES: [(Code, &str); 7] = [
          tokio::runtime::io::driver::Driver::turn tokio::runtime::metrics::batch::MetricsBatch::submit \
          tokio::signal::registry::EventInfo",
     ),
-    (Code::Glue, "tokio::macros:: tokio::future:: tokio::__delay:: tokio::task::coop:: tokio::runtime::coop::"),
+    (Code::Glue, "tokio::macros:: tokio::future:: tokio::task::coop:: tokio::runtime::coop::"),
     (
         Code::Primitive,
         "tokio:: std::sync:: std::thread::join std::thread::functions::park std::thread::thread::Thread::park \
@@ -95,6 +95,10 @@ fn class_of(path: &str) -> Option<Code> {
     static STARTS: LazyLock<Vec<(Code, &str)>> = LazyLock::new(|| {
         CLASSES.iter().flat_map(|(code, starts)| starts.split(' ').map(|start| (*code, start))).collect()
     });
+    // Our hooks in any library.
+    if path.split("::").nth(1) == Some("__delay") {
+        return Some(Code::Glue);
+    }
     STARTS.iter().find(|(_, start)| path.starts_with(start)).map(|(code, _)| *code)
 }
 

@@ -33,4 +33,16 @@ pub mod __private {
         operations::{Binding, Operation, operations, run_list},
         simulator::call,
     };
+
+    /// The modules that make the calls of a race. The command compiles them into its copies of web frameworks, in edition 2021.
+    pub const CALLER_SOURCE: &str = concat!(
+        "pub(crate) mod scenario {\n",
+        include_str!("scenario.rs"),
+        "} pub(crate) mod simulator {\n",
+        include_str!("simulator.rs"),
+        "}"
+    );
+
+    /// The same for the tower layer.
+    pub const LAYER_SOURCE: &str = concat!("pub(crate) mod layer {\n", include_str!("layer.rs"), "}");
 }

@@ -79,8 +79,23 @@ pub enum Event {
         /// Whether it was created.
         exists: bool,
     },
+    /// What has become of the requests of an unchanged test, with `--race-requests`.
+    Pairs(Pairs),
     /// The test ended; always the last.
     Finished(Finished),
+}
+
+/// The pairs of requests of a test or a run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Pairs {
+    /// Those that were raced.
+    pub raced: u64,
+    /// Those that the settings file accepts.
+    pub accepted: u64,
+    /// Those that were left out for another reason.
+    pub left_out: u64,
+    /// Whether a writing request was sent.
+    pub has_writes: bool,
 }
 
 /// Which test began.

@@ -54,7 +54,7 @@ pub mod shard;
 pub use covered::Covered;
 pub use emit::Emitter;
 pub use event::{
-    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, EventError, Finding, Finished, Pin, PinVerdict, Progress,
+    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, EventError, Finding, Finished, Pairs, Pin, PinVerdict, Progress,
     ReplayOutcome, Replayed, SetAside, Started, Terms, Verdict,
 };
 pub use reach::{Reach, ReachedLine};

@@ -1,10 +1,14 @@
 //! Makes the calls of a race of HTTP/1 requests. Each caller is a simulated thread, and each call has a connection of its own.
 
 use crate::{
-    devices::race::traffic::{Held, Sent},
+    devices::race::{
+        obstacles,
+        traffic::{Held, Sent},
+    },
     kernel::{Answer, IN, OUT, Socket},
     machine::gates,
     protocols::http::Message,
+    scenario::Obstacle,
     scheduler::Wait,
     turns::{Sim, callers::Caller},
     wire::Site,
@@ -23,6 +27,15 @@ impl Sim {
             Sent::BeginsRace(callers) => (0..=callers).for_each(|caller| self.spawn_caller(caller)),
         }
         true
+    }
+
+    /// Notes whether `bytes` begin requests that no race can hold. They may go to the real server of a `connection`.
+    pub(super) fn note_obstacle(&mut self, connection: Option<usize>, bytes: &[u8]) {
+        if self.devices.race.awaits_request(self.scheduler) {
+            let server =
+                |it: usize| if self.outside.links[it].is_named { Obstacle::NamedServer } else { Obstacle::Child };
+            obstacles::note_bytes(self.scheduler, bytes, connection.map(server));
+        }
     }
 
     fn spawn_caller(&mut self, caller: usize) {
@@ -67,6 +80,7 @@ impl Caller<'_> {
         let any: IpAddr =
             if server.address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
         let socket = self.sim.scheduler.kernel_now().add_socket(Socket::new(host, any, true));
+        self.sim.devices.handlers.connects(self.sim.scheduler, socket);
         // The first write says how this has ended.
         _ = self.sim.scheduler.kernel.connect(socket, server, Answer::Usual);
         let (mut unsent, mut response) = (&bytes[..], Vec::new());

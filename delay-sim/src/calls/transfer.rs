@@ -139,6 +139,7 @@ impl Transfer<'_> {
             })
         };
         let mut bytes = take(self.sim, wanted)?;
+        self.sim.devices.handlers.receives(self.sim.scheduler, socket, &bytes);
         while wants_all && !bytes.is_empty() && bytes.len() < wanted {
             self.sim.deliver();
             match take(self.sim, wanted - bytes.len()) {
@@ -206,6 +207,7 @@ impl Transfer<'_> {
         let Self { fd, flags, site, .. } = *self;
         let (me, mut release) = (&self.sim.scheduler.kernel.sockets[socket], 0);
         let (host, peer, connection) = (me.host, me.connected_peer(), self.sim.devices.servers.connection_of(socket));
+        self.sim.note_obstacle(connection, bytes);
         let follows_requests = connection.is_none() && self.sim.scheduler.has(Switch::RaceRequests);
         if follows_requests && self.sim.holds_for_race(socket, bytes) {
             return Ok(bytes.len() as isize);

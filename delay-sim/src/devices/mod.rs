@@ -7,10 +7,12 @@ mod conditions;
 pub(crate) mod disk;
 pub(crate) mod fault_points;
 pub(crate) mod guards;
+pub(crate) mod handlers;
 pub(crate) mod hosts;
 pub(crate) mod race;
 pub(crate) mod servers;
 mod sleeps;
+pub(crate) mod sqlite;
 pub(crate) mod tasks;
 #[cfg(test)]
 mod tests;
@@ -25,10 +27,12 @@ use children::Children;
 use conditions::Conditions;
 use fault_points::FaultPoints;
 use guards::Guards;
+use handlers::Handlers;
 use hosts::Hosts;
 use race::Race;
 use servers::Servers;
 use sleeps::Sleeps;
+use sqlite::Sqlite;
 use tasks::Tasks;
 use yields::Yields;
 
@@ -43,6 +47,8 @@ pub(crate) struct Devices {
     pub(crate) servers: Servers,
     pub(crate) children: Children,
     pub(crate) race: Race,
+    pub(crate) handlers: Handlers,
+    pub(crate) sqlite: Sqlite,
     pub(crate) conditions: Conditions,
 }
 
@@ -51,12 +57,27 @@ impl Devices {
         let (tasks, sleeps, yields, hosts, servers, children, conditions) = Default::default();
         let (guards, fault_points) = (Guards::new(schedule, limits), FaultPoints::new(schedule, limits));
         let race = Race::new(schedule.settings.scenario.clone());
-        Self { tasks, guards, sleeps, yields, hosts, fault_points, servers, children, race, conditions }
+        let (handlers, sqlite) = Default::default();
+        Self {
+            tasks,
+            guards,
+            sleeps,
+            yields,
+            hosts,
+            fault_points,
+            servers,
+            children,
+            race,
+            handlers,
+            sqlite,
+            conditions,
+        }
     }
 
     /// The running process polls a task, or with 0 the future of its `block_on`.
     pub(crate) fn begin_poll(&mut self, scheduler: &mut Scheduler, task: u64) {
         self.guards.polls(scheduler, task);
+        self.handlers.polls(scheduler);
         self.yields.refills_budget(scheduler);
     }
 }

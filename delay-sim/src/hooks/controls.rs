@@ -11,8 +11,11 @@ use crate::{
 
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
-    Sim::enter()
-        .is_some_and(|mut sim| request.as_str().parse().is_ok_and(|request| sim.hear_test(request, text.as_str())))
+    let (request, text) = (request.as_str(), text.as_str());
+    Sim::enter().is_some_and(|mut sim| match request.parse() {
+        Ok(request) => sim.hear_test(request, text),
+        Err(_) => request.parse().is_ok_and(|hook| sim.hear_library(hook, text)),
+    })
 }
 
 impl Sim {

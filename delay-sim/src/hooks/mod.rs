@@ -6,6 +6,7 @@
 
 mod atomics;
 mod controls;
+mod libraries;
 mod races;
 mod slice;
 mod timers;

@@ -140,7 +140,10 @@ impl Sim {
                 devices.tasks.leave_worker(scheduler, (!wakes_yielded).then(frames::site));
             }
             hook::Task::Joins => devices.guards.joins(scheduler),
-            hook::Task::IsJoined(id) => devices.tasks.task_is_joined(id),
+            hook::Task::IsJoined(id) => {
+                devices.tasks.task_is_joined(id);
+                devices.handlers.joins(scheduler, id);
+            }
             hook::Task::Panics(id) => devices.tasks.task_panics(scheduler, id),
             hook::Task::Ends(id) => {
                 let site = scheduler.me().site;

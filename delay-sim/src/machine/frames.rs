@@ -163,6 +163,11 @@ pub(crate) fn panicking_calls() -> Vec<u32> {
     own
 }
 
+/// Whether the user's code has itself called the dependency's function that is running.
+pub(crate) fn is_called_by_own_code() -> bool {
+    callers().filter(|(_, code)| *code >= Code::Crate).take(2).any(|(_, code)| code == Code::Own)
+}
+
 /// Whether the present call is part of the drop of a value.
 pub(crate) fn is_in_drop() -> bool {
     callers().take_while(|(_, code)| *code != Code::Runtime).any(|(_, code)| matches!(code, Code::Drop | Code::Cleanup))

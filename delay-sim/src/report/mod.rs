@@ -6,7 +6,7 @@ mod offers;
 mod tests;
 
 use crate::{
-    devices::{Devices, workers::Workers},
+    devices::{Devices, handlers},
     history::{
         History,
         log::{ENTRIES_MAX, Entry},
@@ -24,11 +24,8 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> Vec<R
         |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
     let is_in_any_execution = |entry: &&Entry| !entry.kind.is_narration();
     let digest = scheduler.history.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix);
-    let mut replies = if scheduler.limits.is_narrated {
-        events(scheduler, &devices.tasks.workers)
-    } else {
-        Offers::new(scheduler).offers()
-    };
+    let mut replies =
+        if scheduler.limits.is_narrated { events(scheduler, devices) } else { Offers::new(scheduler).offers() };
     replies.extend(devices.race.race_replies(scheduler));
     replies.extend(scheduler.delays.sweep.done.iter().copied().map(Reply::Swept));
     replies.extend(scheduler.history.taken.iter().cloned().map(Reply::Taken));
@@ -50,6 +47,7 @@ fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     }
     let lists = [
         (Fact::OwnData, devices.servers.own_data()),
+        (Fact::Disposable, devices.servers.created.disposable()),
         (Fact::Branches, Offers::new(scheduler).branches()),
         (Fact::FaultPoints, devices.fault_points.fault_points(scheduler)),
         (Fact::CrashPoints, devices.fault_points.crash_points(scheduler)),
@@ -78,11 +76,14 @@ fn learn_from_log(Scheduler { history: History { log, .. }, facts, .. }: &mut Sc
 }
 
 /// The stacks and the events of a narrated execution. Each process that has not ended gets a last event, which says where it waits.
-fn events(scheduler: &mut Scheduler, workers: &Workers) -> Vec<Reply> {
+fn events(scheduler: &mut Scheduler, devices: &Devices) -> Vec<Reply> {
     if scheduler.facts.has(Fact::Cut) {
         scheduler.history.log.drop_repetitions();
     }
-    let mut held = workers.held_tasks(scheduler);
+    if handlers::needs_names(scheduler) {
+        scheduler.facts.learn(Fact::NamesHandlers, "");
+    }
+    let mut held = devices.tasks.workers.held_tasks(scheduler);
     for process in 0..scheduler.processes.len() {
         scheduler.current = process;
         let site = scheduler.me().site;
@@ -98,7 +99,9 @@ fn events(scheduler: &mut Scheduler, workers: &Workers) -> Vec<Reply> {
         let task = origin.local_task.checked_sub(1).map_or(&process, |task| &local_tasks[task as usize]).clone();
         let (text, stack) = (log.texts.get(&index).cloned().unwrap_or_default(), origin.stack);
         let exchange = log.exchanges.get(&index).cloned().unwrap_or_default();
-        Reply::Event(Event { kind, step, process, task, nth, label, visit, site, address, stack, exchange, text })
+        Event { kind, step, process, task, nth, label, visit, site, address, stack, exchange, text }
     };
-    origins.stacks().chain(log.entries.iter().enumerate().map(event)).collect()
+    let mut events: Vec<Event> = log.entries.iter().enumerate().map(event).collect();
+    devices.handlers.rename(&log.entries, &mut events);
+    origins.stacks().chain(events.into_iter().map(Reply::Event)).collect()
 }

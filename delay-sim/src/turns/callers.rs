@@ -56,6 +56,7 @@ impl Caller<'_> {
     /// Waits until this caller has a call to make, and returns the index of the callable. There is none once the scenario is over.
     pub(crate) fn next_call(&mut self) -> Option<usize> {
         let caller = self.index;
+        self.sim.devices.handlers.is_caller(self.sim.scheduler, caller);
         loop {
             match (self.sim.devices.race.begin_call(self.sim.scheduler, caller), self.sim.devices.race.stage) {
                 (Some(call), _) => return Some(call),

@@ -171,7 +171,7 @@ impl Sim {
     /// Answers the request, because the program exits or dies.
     pub(crate) fn answer(&mut self) {
         self.outside.send_last_requests(self.scheduler, self.devices);
-        self.outside.end_abandoned_requests(self.scheduler, self.devices);
+        self.outside.clean_up(self.scheduler, self.devices);
         driver::reply(self.scheduler, self.devices);
     }
 

@@ -125,6 +125,16 @@ named! {
         ServerHangsUp = "server-hangs-up",
         /// With each [`Database`] that a server has created or dropped, in order, and a tab after it.
         Databases = "databases",
+        /// With each origin whose databases it has all dropped again, and a tab after it. An origin is a hash of the calls that create a database.
+        Disposable = "disposable",
+        /// With the name of each writing request that a race cannot hold, a colon, a space, an [`Obstacle`](crate::scenario::Obstacle) and a tab.
+        Unraced = "unraced",
+        /// With each [`Obstacle`](crate::scenario::Obstacle) behind which the test may have sent requests, and a tab after it.
+        HidesRequests = "hides-requests",
+        /// It calls an actix `App` without a socket, so the callers of a race share one instance of that `App`.
+        SharesApp = "shares-app",
+        /// Its events name tasks after the callers of a race of requests.
+        NamesHandlers = "names-handlers",
         /// On its servers it has used only databases that it has created, and the Redis keys whose hashes follow, each before a tab.
         OwnData = "own-data",
         /// With the number of steps that take about as long as its servers and child processes have.

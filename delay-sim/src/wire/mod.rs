@@ -7,6 +7,7 @@ mod control;
 mod facts;
 mod hash;
 pub mod hook;
+mod library;
 mod reply;
 pub mod revision;
 mod schedule;
@@ -16,6 +17,7 @@ pub use code::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site};
 pub use control::Control;
 pub use facts::{Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
+pub use library::LibraryHook;
 pub use reply::{
     Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, ServerExchange, Taken,
     Totals, WITHIN_CALL,

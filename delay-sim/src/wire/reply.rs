@@ -168,6 +168,7 @@ record! {
 impl ServerExchange {
     /// Begins the name of a server that speaks the protocol of Redis.
     pub const REDIS: &str = "Redis";
+    pub const SQLITE: &str = "SQLite";
 }
 
 record! {

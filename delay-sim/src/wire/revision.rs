@@ -20,7 +20,7 @@ use std::{
 };
 
 /// The revision of the rules of a new search. A trace that names no revision has the first.
-pub const REVISION: u32 = 4;
+pub const REVISION: u32 = 5;
 
 /// Without [`Rule::RequestTime`], a request is held back for fewer requests and steps, by this factor.
 pub const SHORT_HOLD_DIVISOR: u32 = 10;
@@ -63,6 +63,10 @@ pub enum Rule {
     PathSystemCalls,
     /// `mkstemp` and its relatives are steps, and draw their names from the seed. Before, they were passed on.
     TemporaryFiles,
+    /// The hooks in axum and actix-web show their requests to a race. Before, only sockets and `RaceLayer` did.
+    FrameworkRequests,
+    /// Events show SQLite's statements, and in a race of requests their callers and functions. Older pins have none of these.
+    HandlerEvents,
     /// A request to a server takes virtual time. Before, it took none, and see [`SHORT_HOLD_DIVISOR`].
     RequestTime,
     /// A delayed child process stays stopped while the test sleeps. Before, it went on.
@@ -82,6 +86,7 @@ impl Rule {
             | Self::SimulatedSignalHandlers
             | Self::SleepsAsTimeouts
             | Self::SuspectedGuards => 2,
+            Self::FrameworkRequests | Self::HandlerEvents => 5,
             Self::PowerCuts | Self::AllFileCalls => 3,
             Self::StrictDisk
             | Self::PresentWording

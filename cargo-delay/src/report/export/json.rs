@@ -50,8 +50,10 @@ pub(super) fn run_finished(summary: &Summary) -> Value {
         expected,
         failures,
         pending: _,
+        pairs,
+        needs_pairs: _,
     } = summary;
-    json!({
+    let mut event = json!({
         "type": "run-finished",
         "passed": passed,
         "without-choice": without_choice,
@@ -63,5 +65,14 @@ pub(super) fn run_finished(summary: &Summary) -> Value {
         "failed": failures.len(),
         "not-run": meant - summary.run(),
         "skipped": skipped,
-    })
+    });
+    if let Some(pairs) = pairs {
+        event["request-pairs"] = json!({
+            "raced": pairs.raced,
+            "accepted": pairs.accepted,
+            "left-out": pairs.left_out,
+            "inconclusive": summary.races_nothing(),
+        });
+    }
+    event
 }

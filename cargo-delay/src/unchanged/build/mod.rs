@@ -2,6 +2,7 @@
 
 pub(super) mod check;
 mod dep_info;
+mod libraries;
 pub(crate) mod lockfile;
 mod optimise;
 mod patch;
@@ -67,6 +68,7 @@ pub(super) fn build(
     let variables = wrapper::variables(DIRECTORY_ENV, &directory, &workspace.config, &toolchain).map_err(unusable)?;
     command.envs(variables.clone());
     command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
+    command.envs(libraries::variables());
     let hot = Optimised::read(optimise::list(&directory)).crates;
     command.envs(hot.iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
     let simulator = Simulator { directory: &directory, config: &workspace.config, toolchain: &toolchain, arguments };

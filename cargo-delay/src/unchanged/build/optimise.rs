@@ -96,7 +96,7 @@ fn stepping_functions(ir: impl BufRead) -> io::Result<Vec<String>> {
     Ok(stepping.into_iter().filter(|name| !is_always_inlined[*name]).cloned().collect())
 }
 
-fn run(words: impl IntoIterator<Item = OsString>) -> io::Result<Output> {
+pub(super) fn run(words: impl IntoIterator<Item = OsString>) -> io::Result<Output> {
     let mut words = words.into_iter();
     Command::new(words.next().ok_or(io::ErrorKind::InvalidInput)?).args(words).output()
 }
@@ -135,8 +135,8 @@ pub(super) fn compile(words: &[OsString], flags: &[String]) -> io::Result<Result
     messages.try_for_each(|line| io::stderr().write_all(line)).map(Ok)
 }
 
-/// Says that the crate of `words` stays unoptimised, with the first error of the compiler that has `failed`.
-fn fallback_warning(words: &[OsString], failed: &Output) -> String {
+/// The first error of a compiler that has `failed`.
+pub(super) fn first_error(failed: &Output) -> String {
     #[derive(Deserialize)]
     struct Diagnostic {
         level: String,
@@ -147,7 +147,12 @@ fn fallback_warning(words: &[OsString], failed: &Output) -> String {
     let error = diagnostics.find(|it| it.level.starts_with("error")).map(|it| it.message);
     // LLVM's own errors are plain text, and end the output.
     let plain = || stderr.lines().rfind(|line| !line.is_empty() && !line.starts_with('{')).map(str::to_owned);
-    let reason = error.or_else(plain).unwrap_or_else(|| failed.status.to_string());
+    error.or_else(plain).unwrap_or_else(|| failed.status.to_string())
+}
+
+/// Says that the crate of `words` stays unoptimised, because the compiler has `failed`.
+fn fallback_warning(words: &[OsString], failed: &Output) -> String {
+    let reason = first_error(failed);
     let name = wrapper::value(words, "--crate-name").unwrap_or("a dependency");
     format!("this compiler could not optimise {name}, so schedules that use that crate are slower: {reason}")
 }

@@ -7,9 +7,9 @@ use std::{collections::BTreeSet, fs, io, path::Path};
 pub(super) const OLDEST_MINOR: u32 = 32;
 
 /// A file, where in it, and what to add.
-type Hook = (&'static str, At, &'static str);
+pub(super) type Hook = (&'static str, At, &'static str);
 
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) enum At {
     /// After the first `{` that follows this text.
     Body(&'static str),
@@ -21,6 +21,8 @@ pub(super) enum At {
     /// Only in the versions that have the file, and this text in it. The hook serves a feature that other versions lack, or have
     /// in another place.
     If(Feature, &'static str, &'static Self),
+    /// At the end, if the file has this text.
+    EndIf(&'static str),
 }
 
 /// A part of tokio that needs one of several hooks, depending on the version.
@@ -342,6 +344,9 @@ fn copy(from: &Path, to: &Path, below: &Path, hooks: &[Hook], features: &mut Fea
                 }
                 features.hooked.insert(*feature);
             }
+            if matches!(at, At::EndIf(part) if !text.contains(part)) {
+                continue;
+            }
             let count =
                 if let At::Count(part) = at { format!("{};", text.matches(part).count()) } else { String::new() };
             text.insert_str(at.offset(&text)?, &format!("{addition}{count}"));
@@ -359,7 +364,7 @@ impl At {
             }
             Self::Before(line) => text.find(line).ok_or_else(|| unknown(line)),
             Self::After(line) => Ok(Self::Before(line).offset(text)? + line.len()),
-            Self::End | Self::Count(_) => Ok(text.len()),
+            Self::End | Self::EndIf(_) | Self::Count(_) => Ok(text.len()),
             Self::If(_, _, at) => at.offset(text),
         }
     }

@@ -5,6 +5,7 @@
 
 use super::{
     dep_info::{self, Correction},
+    libraries::{self, Library},
     optimise, patch,
 };
 use crate::build::{
@@ -177,7 +178,11 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let (is_under_test, dep_info) = (value(&words, "--target").is_some(), dep_info_file(&words));
     let is_library = value(&words, "--crate-type").is_some_and(|kind| kind != "bin");
     let copied = if is_library { add_hooks(&mut words, directory, is_under_test)? } else { None };
-    let mut corrections: Vec<_> = copied.iter().map(|[original, copy]| Correction::Copied { original, copy }).collect();
+    let library = Library::of(&words).filter(|_| is_under_test && is_library && dep_info.is_some());
+    let (hooked, stamp) = (library.and_then(|it| it.copy(&words, directory)), library.map(Library::variable));
+    let mut corrections: Vec<_> =
+        copied.iter().chain(&hooked).map(|[original, copy]| Correction::Copied { original, copy }).collect();
+    corrections.extend(stamp.iter().map(|(name, value)| Correction::Variable { name, value: Some(value) }));
     let host_flags = env::var(HOST_FLAGS_ENV).unwrap_or_default();
     let hot_variable = optimise::variable(value(&words, "--crate-name").unwrap_or_default());
     let (mut hot_value, mut is_compiled, mut fallback) = (env::var(&hot_variable).ok(), false, None);
@@ -193,6 +198,7 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
             corrections.push(Correction::Variable { name: &hot_variable, value: hot_value.as_deref() });
             keep_assertions(&mut words);
             if hot_value.is_some() {
+                let words = hooked.as_ref().map_or_else(|| words.clone(), |it| libraries::with_copy(&words, it));
                 fallback = optimise::compile(&words, &flags)?.err();
                 is_compiled = fallback.is_none();
             }
@@ -201,6 +207,9 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     } else if dep_info.is_some() {
         words.extend(host_flags.split_terminator(FLAG_SEPARATOR).map(Into::into));
         corrections.push(Correction::Variable { name: HOST_FLAGS_ENV, value: Some(&host_flags) });
+    }
+    if let Some((library, hooked)) = library.zip(hooked.as_ref()).filter(|_| !is_compiled) {
+        is_compiled = library.compile(&words, hooked)?;
     }
     let code = if is_compiled { ExitCode::SUCCESS } else { run_compiler(&words, &[])? };
     // If the plain build fails too, the fault is the crate's, and rustc has said so.

@@ -1,6 +1,6 @@
 //! Opens the named servers that a test asks for: waits for the test's turn, finds the server's processes, and resets its state.
 
-use super::sharing::{Locks, Mode, OwnData};
+use super::sharing::{Locks, Mode, OwnData, has_used_server_to_the_end};
 use crate::{
     cli::named_server::{NamedServer, ServerAddress, without_passwords},
     suite::job::Job,
@@ -9,7 +9,7 @@ use delay_driver::execution::Execution;
 use delay_sim::{
     access::{Access, Address},
     procfs,
-    wire::Fact,
+    wire::{Fact, Schedule, Switch},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,15 +34,18 @@ pub(super) struct Gateway<'a> {
     own_data: OwnData,
     /// The open servers that have taken a connection.
     reached: BTreeSet<Address>,
+    /// The default schedule has shown which databases the test drops.
+    knows_databases: bool,
     /// How long the test has waited for other tests.
     pub(super) waited: Duration,
 }
 
 impl<'a> Gateway<'a> {
     pub(super) fn new(job: &'a Job, file: PathBuf) -> io::Result<Self> {
-        let (access, entries, unresolved, own_data, reached, waited) = Default::default();
+        let (access, entries, unresolved, own_data, reached, knows_databases, waited) = Default::default();
         let locks = Locks::new(job.traces.with_file_name(".servers"));
-        let mut gateway = Self { job, file, access, entries, unresolved, locks, own_data, reached, waited };
+        let mut gateway =
+            Self { job, file, access, entries, unresolved, locks, own_data, reached, knows_databases, waited };
         for server in &job.servers {
             let addresses = match &server.address {
                 ServerAddress::Unix(path) => vec![Address::unix(path)],
@@ -120,6 +123,18 @@ impl<'a> Gateway<'a> {
             return Ok(false);
         }
         self.save().map(|()| true)
+    }
+
+    /// If the test has races, learns from its default schedule which databases later executions must not leave behind.
+    pub(super) fn learn_databases(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<()> {
+        let is_default = schedule.settings.scenario.is_none() && schedule.deviations.is_empty();
+        let has_races = schedule.settings.has(Switch::RaceRequests) || !execution.callables.is_empty();
+        if self.knows_databases || !is_default || !has_races || !has_used_server_to_the_end(execution) {
+            return Ok(());
+        }
+        self.knows_databases = true;
+        self.access.disposable = execution.items(Fact::Disposable).filter_map(|origin| origin.parse().ok()).collect();
+        self.save()
     }
 
     /// A server has taken no connection, for this `cause`. That is an error, unless the user has named only its host and the port

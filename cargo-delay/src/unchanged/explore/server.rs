@@ -191,6 +191,7 @@ impl Runner for Server<'_> {
         while self.gateway.grant(&execution)? {
             execution = self.execute(schedule, limits)?;
         }
+        self.gateway.learn_databases(schedule, &execution)?;
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
         progress.executions += 1;
         progress.steps += u64::from(execution.totals.steps);

@@ -34,9 +34,7 @@ pub(super) struct OwnData {
 impl OwnData {
     pub(super) fn learn(&mut self, execution: &Execution) {
         // One that ended early may not have created its database yet.
-        let has_ended_early =
-            execution.status != 0 || execution.totals.steps == 0 || ENDS.iter().any(|it| execution.has(*it));
-        if has_ended_early || !execution.has(Fact::UsesServer) {
+        if !has_used_server_to_the_end(execution) {
             return;
         }
         let keys: BTreeSet<String> = execution.items(Fact::OwnData).map(str::to_owned).collect();
@@ -46,6 +44,12 @@ impl OwnData {
         self.keys = Some(keys);
         self.database_locks = databases(execution).map(|database| database.name % NAME_LOCKS).collect();
     }
+}
+
+pub(super) fn has_used_server_to_the_end(execution: &Execution) -> bool {
+    let has_ended_early =
+        execution.status != 0 || execution.totals.steps == 0 || ENDS.iter().any(|it| execution.has(*it));
+    !has_ended_early && execution.has(Fact::UsesServer)
 }
 
 /// The facts of an execution that the simulator has ended.

@@ -64,6 +64,9 @@ impl Session<'_> {
         {
             explored = explore(&mut self.driver, &mut survey);
         }
+        if let Some(pairs) = survey.pairs {
+            self.emitter.send(Event::Pairs(pairs));
+        }
         // Executions that get fresh random bytes, such as the nonce of a login, are meant to differ.
         if let Some(divergence) = self.driver.divergence.as_ref().filter(|_| !survey.first.has(Fact::DrawsFresh)) {
             self.emitter.send(Event::Warning { text: self.describe(divergence)? });

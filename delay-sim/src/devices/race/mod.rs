@@ -3,6 +3,7 @@
 //! Caller 0 makes the calls before the race, releases the racing calls, and makes the calls after the race. The search is offered
 //! deviations only while the racing calls run. `traffic.rs` finds the calls of a race of HTTP requests.
 
+pub(crate) mod obstacles;
 pub(crate) mod traffic;
 
 use crate::{

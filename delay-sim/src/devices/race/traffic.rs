@@ -104,6 +104,11 @@ impl Race {
         Some((index, is_held))
     }
 
+    /// Whether a request that begins now would be one of the test's own.
+    pub(crate) fn awaits_request(&self, scheduler: &Scheduler) -> bool {
+        scheduler.has(Switch::RaceRequests) && self.traffic.exchange.is_none()
+    }
+
     /// Ends an exchange whose connection has ended, or whose response is a stream that the test has stopped waiting for.
     pub(super) fn end_abandoned_exchange(&mut self, scheduler: &Scheduler) {
         let Some(Exchange { sockets: Some((client, _)), request, response, .. }) = &self.traffic.exchange else {

@@ -42,6 +42,7 @@ impl Servers {
         let changes = reader.take_databases();
         for database in &changes {
             scheduler.facts.text_mut(Fact::Databases).extend([database.to_string(), "\t".to_owned()]);
+            self.created.confirms(connection, reader.postgres().map_or(0, |it| it.database), *database);
             if let Some(session) = reader.postgres().filter(|_| database.exists) {
                 self.data.databases.extend([database.name, session.database]);
             }

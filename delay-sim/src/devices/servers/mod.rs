@@ -8,6 +8,7 @@
 //! also reorders the tasks of `current_thread` and the futures of a `join!`. Such a deviation is offered only if something else
 //! could have run in the meantime.
 
+mod created;
 mod data;
 mod senders;
 
@@ -142,6 +143,7 @@ pub(crate) struct Servers {
     work: u64,
     pub(crate) senders: Senders,
     data: ServerData,
+    pub(crate) created: created::Created,
 }
 
 impl Servers {
@@ -351,6 +353,7 @@ impl Servers {
         it.is_shut = it.is_closed || scheduler.kernel.has_heard_the_end(it.relay);
         it.is_awaited = !it.is_closed && (it.is_awaited || !bytes.is_empty());
         let statements = it.reader.read_request(&bytes);
+        self.created.sends(connection, &statements, sender.filter(|_| !it.has_unanswered_request).map(|it| it.stack));
         it.has_unanswered_request |= !bytes.is_empty();
         for statement in &statements {
             self.data.note_statement(&it.reader, statement);

@@ -1,5 +1,6 @@
 //! What the reader of each protocol finds in the bytes of a connection.
 
+use super::new_database::NewDatabase;
 use crate::wire::mix_bytes;
 use std::collections::BTreeSet;
 
@@ -53,6 +54,7 @@ pub(crate) struct Statement {
     /// For reports: it is known to change nothing.
     pub(crate) only_reads: bool,
     pub(crate) data: Data,
+    pub(crate) new_database: Option<NewDatabase>,
     /// The server may take long to answer, but does answer in the end, as for `BLPOP jobs 30`.
     pub(crate) has_time_limit: bool,
 }

@@ -4,9 +4,10 @@
 //! What is not recognised for certain, such as TLS or a password, shows only as a request.
 
 mod message;
+pub(crate) mod new_database;
 mod postgres;
 mod redis;
-mod sql;
+pub(crate) mod sql;
 mod tokens;
 
 use crate::wire::{Database, ServerExchange};

@@ -37,7 +37,7 @@ pub(crate) struct Session {
     /// The start of a message from the server whose end has not come yet.
     unread: Vec<u8>,
     /// How many `ReadyForQuery` messages the server still has to send.
-    unanswered: u32,
+    pub(crate) unanswered: u32,
     /// The client has sent messages after the last one that asks for a `ReadyForQuery`.
     has_unsynced_messages: bool,
     /// The body of `BackendKeyData`: the id of the server's process, and a secret.

@@ -2,6 +2,7 @@
 
 use super::{
     message::{Data, Statement},
+    new_database::NewDatabase,
     tokens::{Token, tokens},
 };
 use crate::wire::mix_bytes;
@@ -51,7 +52,17 @@ pub(crate) fn read(sql: &[u8]) -> Sql {
         hide_setting(command);
     }
     let has_time_limit = tokens.iter().any(|token| token.is("pg_sleep pg_sleep_for pg_sleep_until"));
-    Sql { statement: Statement { text: one_line(&tokens), topics, only_reads, data, has_time_limit }, effects }
+    Sql {
+        statement: Statement {
+            text: one_line(&tokens),
+            topics,
+            only_reads,
+            data,
+            new_database: NewDatabase::of(&tokens),
+            has_time_limit,
+        },
+        effects,
+    }
 }
 
 /// The text of a message. If it is too long, its commands share the columns, so that a last one such as `NOTIFY` still shows.

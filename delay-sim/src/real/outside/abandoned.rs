@@ -21,7 +21,7 @@ impl Outside {
         link.is_named && link.is_open() && connection.has_unanswered_request
     }
 
-    pub(crate) fn end_abandoned_requests(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+    pub(super) fn end_abandoned_requests(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
         let busy: Vec<usize> = (0..self.links.len()).filter(|index| self.is_running_request(devices, *index)).collect();
         devices.servers.shut_connections();
         // One query may wait for a lock that another connection holds.
@@ -51,7 +51,7 @@ impl Outside {
     /// Ends the execution with a last `fact`, and with it this process.
     pub(crate) fn end(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, fact: Fact, text: &str) -> ! {
         scheduler.facts.learn(fact, text);
-        self.end_abandoned_requests(scheduler, devices);
+        self.clean_up(scheduler, devices);
         driver::reply(scheduler, devices);
         // SAFETY: it has no preconditions.
         unsafe { libc::_exit(0) }

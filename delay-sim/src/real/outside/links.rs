@@ -88,6 +88,11 @@ impl Link {
         }
     }
 
+    /// Moves the real socket to a new link. This link is closed afterwards.
+    pub(super) fn take(&mut self) -> Self {
+        Self { fd: mem::replace(&mut self.fd, -1), unsent: mem::take(&mut self.unsent), ..*self }
+    }
+
     pub(super) fn is_open(&self) -> bool {
         self.fd >= 0 && !self.has_ended
     }

@@ -12,6 +12,7 @@
 mod abandoned;
 mod activity;
 pub(crate) mod children;
+mod leftovers;
 mod links;
 
 use super::{descriptor::is_any_ready, driver};
@@ -70,6 +71,8 @@ pub(crate) struct Outside {
     pub(crate) access: Access,
     /// In the order of the connections of [`Servers`].
     pub(crate) links: Vec<Link>,
+    /// The sessions that have databases to drop (`leftovers.rs`), each with its index among the links.
+    kept_sessions: Vec<(usize, Link)>,
     activity: Activity,
     pub(crate) has_started_child: bool,
     /// The children that the schedule delays, each with the step of its start.
@@ -260,8 +263,9 @@ impl Outside {
         &mut self,
         scheduler: &mut Scheduler,
         devices: &mut Devices,
-        Delivery { connection, bytes, shuts, closes, .. }: &Delivery,
+        delivery @ Delivery { connection, bytes, shuts, closes, .. }: &Delivery,
     ) {
+        self.keep_closing_session(scheduler, devices, delivery);
         devices.children.may_race_with_child(scheduler);
         let sent = Mark::new(scheduler.clock.now());
         let link = &mut self.links[*connection];

@@ -44,6 +44,8 @@ pub(super) enum Weight {
 pub(super) struct Line<'a> {
     /// The first of its events.
     pub(super) event: &'a Event,
+    /// The task of that event, or the one for which a worker executes a statement.
+    pub(super) task: &'a str,
     pub(super) call: Rc<Call>,
     pub(super) weight: Weight,
     pub(super) text: String,
@@ -183,6 +185,7 @@ impl<'a> Reader<'a, '_> {
         let near = self.tasks.get(event.task.as_str()).and_then(|task| task.near.clone()).or(self.last_own.clone());
         self.lines.push(Line {
             event,
+            task: &event.task,
             weight,
             text: text.to_owned(),
             within: Within::of(event, &call).filter(|_| is_placed_exactly).into_iter().collect(),

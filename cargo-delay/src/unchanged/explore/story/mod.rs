@@ -5,6 +5,7 @@ mod causes;
 mod contention;
 mod disk;
 mod futures;
+mod handlers;
 mod holders;
 mod lines;
 mod notes;
@@ -72,7 +73,11 @@ impl<'a> Story<'a> {
             cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last && execution.mismatch.is_none());
         let calls = Calls::new(Rc::clone(&names), execution);
         let (mut lines, mut locks) = (lines::lines(&names, &calls, execution, events), HashMap::new());
+        handlers::find_clients(&mut lines, &names, &calls, execution, events);
         requests::weigh(&mut lines);
+        if execution.has(Fact::NamesHandlers) {
+            handlers::hide_plumbing(&mut lines);
+        }
         for lock in lines.iter().filter(|line| line.weight > Weight::Hidden).filter_map(|line| line.lock) {
             let next = locks.len() + 1;
             locks.entry(lock).or_insert(next);

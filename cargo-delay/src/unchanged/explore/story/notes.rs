@@ -1,7 +1,7 @@
 //! The lines of a story as events with their text and place, for reports, traces and diagrams.
 
 use super::{
-    Story, causes, deviations,
+    Story, causes, deviations, handlers,
     lines::{Line, Weight},
     page::Page,
     places::{first_line, place},
@@ -12,7 +12,7 @@ use delay_formats::trace::{
     Trace,
     notes::{Connection, Mark, Note, Notes, Passing},
 };
-use delay_sim::wire::{Effect, Kind};
+use delay_sim::wire::{Effect, Fact, Kind};
 
 /// The most events in a trace or a diagram.
 const SAVED_MAX: usize = 500;
@@ -30,6 +30,11 @@ impl Story<'_> {
         place(&self.names, own.or_else(|| Some(format!("near {}", line.near.as_ref()?.line.as_ref()?))), &line.within)
     }
 
+    /// The `text` of a `line`, which in a race of requests also names the user's function.
+    pub(super) fn placed(&self, text: &str, line: &Line<'_>) -> String {
+        if self.execution.has(Fact::NamesHandlers) { handlers::with_function(text, line) } else { text.to_owned() }
+    }
+
     pub(super) fn note(&self, line: &Line<'_>) -> Note {
         let Line { event, lock, is_resumed, .. } = line;
         let remarks = if is_request(line) || event.kind == Kind::Deviation && event.exchange.connection > 0 {
@@ -42,10 +47,10 @@ impl Story<'_> {
         };
         let text = match event.kind {
             Kind::Panic => format!("panics: {}", self.panic(event).1.lines().next().unwrap_or_default()),
-            _ if remarks.is_empty() => line.text.clone(),
-            _ => format!("{} ({})", line.text, remarks.join(", ")),
+            _ if remarks.is_empty() => self.placed(&line.text, line),
+            _ => format!("{} ({})", self.placed(&line.text, line), remarks.join(", ")),
         };
-        let process = if event.kind == Kind::HangsUp { &event.exchange.server } else { &event.task }.clone();
+        let process = if event.kind == Kind::HangsUp { &event.exchange.server } else { line.task }.to_owned();
         Note { step: event.step.into(), process, text, place: self.place(line), ..Note::default() }
     }
 

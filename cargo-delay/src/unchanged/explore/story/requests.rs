@@ -29,7 +29,7 @@ fn topics<'a>(line: &'a Line<'_>) -> impl Iterator<Item = u32> + 'a {
 fn contested(lines: &[Line<'_>]) -> HashSet<u32> {
     let mut contested = HashSet::new();
     for (at, delay) in lines.iter().enumerate().filter(|(_, line)| line.event.kind == Kind::Deviation) {
-        let is_own = |line: &&Line<'_>| line.event.task == delay.event.task && topics(line).next().is_some();
+        let is_own = |line: &&Line<'_>| line.task == delay.task && topics(line).next().is_some();
         let near =
             lines[..at].iter().rev().filter(is_own).take(NEAR).chain(lines[at..].iter().filter(is_own).take(NEAR));
         contested.extend(near.flat_map(topics));
@@ -40,7 +40,7 @@ fn contested(lines: &[Line<'_>]) -> HashSet<u32> {
 /// The tables and keys that one task or connection changes and another one uses.
 fn shared(lines: &[Line<'_>]) -> HashSet<u32> {
     let mut uses = HashMap::<u32, (HashSet<_>, bool)>::new();
-    for Event { task, exchange, .. } in lines.iter().flat_map(|line| &line.accesses) {
+    for (task, Event { exchange, .. }) in lines.iter().flat_map(|line| line.accesses.iter().map(|it| (line.task, it))) {
         for topic in &exchange.topics.0 {
             let (users, is_changed) = uses.entry(*topic).or_default();
             users.insert((task, exchange.connection));

@@ -51,6 +51,9 @@ struct Comparison<'s, 'a> {
 impl<'a> Story<'a> {
     /// `schedule` is the failing one, and `other` that of the `passing` story.
     pub(crate) fn why(&self, schedule: &Schedule, passing: &Self, other: &Schedule) -> Why {
+        if other.settings.scenario.as_ref().is_some_and(|scenario| scenario.serial.is_some()) {
+            return Comparison { failing: self, passing, from: 0 }.overlap();
+        }
         let is_gone = |fact| self.execution.has(fact) && !passing.execution.has(fact);
         let (has_order, has_seed) =
             (other.settings.explorer == schedule.settings.explorer, other.seed == schedule.seed);
@@ -125,7 +128,7 @@ impl<'a> Story<'a> {
             lines.flat_map(|(at, line)| line.accesses.iter().map(move |event| (*event, at))).collect();
         accesses.sort_by_key(|(event, _)| event.step);
         let identify = |(event, line): Located<'a>| {
-            let key = (event.task.as_str(), self.execution.stack(event), event.site.own, event.text.as_str());
+            let key = (self.lines[line].task, self.execution.stack(event), event.site.own, event.text.as_str());
             ((key, *counts.entry(key).and_modify(|count| *count += 1).or_insert(0)), (event, line))
         };
         accesses.into_iter().map(identify).collect()
@@ -151,13 +154,13 @@ impl<'a> Story<'a> {
             kind if kind.is_operation() && !line.drops_future => {
                 let name = if call.name.is_empty() { &line.text } else { &call.name };
                 (
-                    format!("calls {name}"),
+                    format!("calls {}", self.placed(name, line)),
                     place(&self.names, first_line(&call.own), Within::of(event, &call).as_slice()),
                 )
             }
             _ => (line.text.clone(), self.place(line)),
         };
-        format!("{} {text}{}", event.task, place.map_or_else(String::new, |place| format!(", at {place}")))
+        format!("{} {text}{}", line.task, place.map_or_else(String::new, |place| format!(", at {place}")))
     }
 }
 
@@ -171,6 +174,13 @@ impl<'a> Comparison<'_, 'a> {
         let rows =
             vec![format!("  here:     {text}"), format!("  instead:  {}", self.passing.sentence((other, instead)))];
         Why { rows, failing: Vec::from_iter(here), passing: vec![instead] }
+    }
+
+    /// How a race differs from a serial order of its calls.
+    fn overlap(&self) -> Why {
+        let mut why = self.swap(Level::Dependency).or_else(|| self.divergence()).unwrap_or_default();
+        why.rows.insert(0, "why: the outcome differs if each call ends before the next one begins".to_owned());
+        why
     }
 
     /// The poll of a `select!` that begins with another branch. If it also takes another one, that says more.

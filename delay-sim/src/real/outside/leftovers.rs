@@ -1,0 +1,85 @@
+//! Drops the databases that a test would have dropped, had a race not ended the test early.
+//!
+//! The simulator knows no password. So when the program closes the session that has created such a database, the simulator keeps
+//! that session, and uses it at the end of the execution.
+
+use super::{Outside, links::Link};
+use crate::{
+    devices::{Devices, servers::Delivery},
+    machine::real_time,
+    scheduler::Scheduler,
+    wire::{Database, Fact},
+};
+use std::time::Duration;
+
+const TERMINATE: &[u8] = b"X\0\0\0\x04";
+const DROPPED: &[u8] = b"C\0\0\0\x12DROP DATABASE\0";
+const READY: &[u8] = b"Z\0\0\0\x05I";
+
+/// The longest wait for one answer.
+const ANSWER_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// Runs `sql` in a session that has no other request. Returns whether that has dropped a database.
+fn execute(link: &mut Link, sql: &str) -> bool {
+    link.write(&[b"Q", &(sql.len() as u32 + 5).to_be_bytes()[..], sql.as_bytes(), b"\0"].concat(), false);
+    let (start, mut answer) = (real_time::now(), Vec::new());
+    while let Some(interest) = link.interest()
+        && !answer.ends_with(READY)
+        && real_time::since(start) < ANSWER_TIME_MAX
+    {
+        real_time::nap(&mut [interest], ANSWER_TIME_MAX / 100);
+        link.flush();
+        answer.extend(link.read().unwrap_or_default());
+    }
+    answer.windows(DROPPED.len()).any(|it| it == DROPPED)
+}
+
+impl Outside {
+    /// Takes the session of a `connection` away from the program if it has a database to drop. Returns whether it has.
+    fn keep_session(&mut self, devices: &Devices, connection: usize) -> bool {
+        let is_idle = devices.servers.connections[connection].reader.postgres().is_some_and(|it| it.unanswered == 0);
+        let is_kept = is_idle
+            && self.links[connection].is_open()
+            && !devices.servers.created.left_by(connection, &self.access.disposable).is_empty();
+        if is_kept {
+            let mut link = self.links[connection].take();
+            // These release the locks of the session, as its end would.
+            execute(&mut link, "ROLLBACK");
+            execute(&mut link, "DISCARD ALL");
+            self.kept_sessions.push((connection, link));
+        }
+        is_kept
+    }
+
+    /// If a `delivery` ends a session that is still needed, only the program sees that session end.
+    pub(super) fn keep_closing_session(
+        &mut self,
+        scheduler: &mut Scheduler,
+        devices: &mut Devices,
+        delivery: &Delivery,
+    ) {
+        let is_closing = delivery.bytes == TERMINATE || delivery.bytes.is_empty() && delivery.shuts;
+        if is_closing && self.keep_session(devices, delivery.connection) {
+            devices.servers.receive_answer(scheduler, delivery.connection, &[]);
+        }
+    }
+
+    /// Ends what the execution has left on its servers: first its requests, and then its databases.
+    pub(crate) fn clean_up(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+        for connection in 0..self.links.len() {
+            self.keep_session(devices, connection);
+        }
+        self.end_abandoned_requests(scheduler, devices);
+        for (connection, mut link) in std::mem::take(&mut self.kept_sessions) {
+            for left in devices.servers.created.left_by(connection, &self.access.disposable) {
+                if execute(&mut link, &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", left.name)) {
+                    let dropped = Database { exists: false, ..left.database };
+                    scheduler.facts.text_mut(Fact::Databases).extend([dropped.to_string(), "\t".to_owned()]);
+                }
+            }
+            link.write(TERMINATE, true);
+            link.is_abandoned = true;
+            link.close_if_abandoned();
+        }
+    }
+}
