@@ -1,7 +1,8 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
 use crate::{
-    budget::Budget, excuse::SetAside, execution::Execution, oracle::Oracle, outside::Outside, signature::KnownFailures,
+    budget::Budget, excuse::SetAside, execution::Execution, names::name_requests, oracle::Oracle, outside::Outside,
+    signature::KnownFailures,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{
@@ -32,6 +33,11 @@ pub trait Runner {
 
     /// The test's budget has grown, so whoever watches its time has to start counting again.
     fn renew_deadline(&self) {}
+
+    /// Whether the constants of the test's binary hold `word`.
+    fn is_constant(&mut self, _word: &str) -> bool {
+        true
+    }
 }
 
 /// One schedule has run in two ways. Holds the first events that differ, if further executions have shown them.
@@ -101,6 +107,7 @@ impl<R: Runner> Driver<R> {
             }
         }
         execution.time = self.runner.elapsed().saturating_sub(start);
+        name_requests(&mut execution, &schedule.settings, &mut |word| self.runner.is_constant(word));
         execution.outcome = execution.judge(limits, self.passing_totals());
         for Evaluation { place, name, held_after } in execution.evaluations() {
             let status = if held_after.is_some() { ConditionStatus::Held } else { ConditionStatus::NeverTrue };

@@ -1,9 +1,9 @@
 //! What the simulator reports of one schedule, and whether that is a pass or a failure.
 
-use crate::mismatch::Mismatch;
+use crate::{mismatch::Mismatch, oracle::observed::Observations};
 use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
-    scenario::{Call, Callable},
+    scenario::{Call, Callable, Source},
     wire::{
         Addresses, Candidate, Evaluation, Event, Fact, LATENESS, Limits, MILLISECOND, Schedule, Suspect, Taken, Totals,
     },
@@ -75,8 +75,10 @@ pub struct Execution {
     pub taken: Vec<Taken>,
     /// What a scenario could call. Only the first execution of a search without a scenario says this.
     pub callables: Vec<Callable>,
-    /// The calls of its scenario by slot, and then the test's later reads.
+    /// The calls of its scenario by slot, and then what else has happened since a race of requests began.
     pub calls: Vec<Call>,
+    /// The driver derives these typed values from the calls.
+    pub observations: Observations,
     /// The driver fills this in with [`Failure::NotSerial`].
     pub mismatch: Option<Box<Mismatch>>,
     /// Empty unless the execution was narrated.
@@ -100,6 +102,11 @@ impl Execution {
     /// Whether it has run to its end without a failure that counts.
     pub fn passes(&self) -> bool {
         matches!(self.outcome, Outcome::Passed | Outcome::SetAside)
+    }
+
+    /// Whether it has come to a race of HTTP requests.
+    pub fn races_requests(&self) -> bool {
+        self.calls.first().is_some_and(|call| call.source == Source::Request)
     }
 
     /// The items of a fact that has a tab after each.

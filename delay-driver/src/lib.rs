@@ -23,6 +23,7 @@ mod guards;
 pub mod incident;
 pub mod minimise;
 pub mod mismatch;
+mod names;
 pub mod neighbour;
 mod oracle;
 pub mod outside;

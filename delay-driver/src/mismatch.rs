@@ -6,7 +6,7 @@ use delay_sim::scenario::Scenario;
 #[derive(Clone, Debug)]
 pub struct Mismatch {
     pub scenario: Scenario,
-    /// For each slot of the scenario, and then for each later read of the test.
+    /// For each slot of the scenario, and then for the later reads, the requests of the service and the end of the test.
     pub rows: Vec<Row>,
     /// The slots of the serial order whose outcome is nearest.
     pub nearest: Vec<usize>,
@@ -14,7 +14,7 @@ pub struct Mismatch {
     pub masked: Vec<String>,
 }
 
-/// One call, in the race and in the nearest serial order.
+/// One call, in the race and in the nearest serial order. Of a response, it has the status and the fields that differ.
 #[derive(Clone, Debug)]
 pub struct Row {
     pub name: String,

@@ -8,20 +8,32 @@ use crate::{
     execution::{Execution, Failure, Outcome},
     oracle::{
         Oracle, RUNS_MAX, SerialRun,
+        observed::{Ending, Observations},
         orders::{ORDERS_MAX, possible_orders},
     },
 };
 use delay_sim::{
-    scenario::{Call, FAILS, PANICS, REQUESTS, Scenario, Status, Tempo, Text},
+    scenario::{FAILS, PANICS, REQUESTS, Scenario, Source, Status, Tempo, Text},
     wire::{Explorer, Fact, Limits, Schedule, Settings, Switch},
 };
 use std::{io, rc::Rc, time::Duration};
 
-/// The further runs of each order before an outcome is a failure. Those that are not eager show what to mask.
-const REPETITIONS: [Tempo; 4] = [Tempo::Slow, Tempo::Eager, Tempo::Settled, Tempo::Slow];
+/// The further runs of each order before an outcome is a failure. The last one is only for requests.
+const REPETITIONS: [Tempo; 5] = [Tempo::Slow, Tempo::Eager, Tempo::Settled, Tempo::Slow, Tempo::Instant];
 
 /// The date of an execution follows from its seed. With this step, two runs differ in their minutes as well as their seconds.
 const SEED_STEP: u64 = 1_861;
+
+/// How the test has ended, if that is known and belongs to the outcome of the `scenario`.
+fn ending(scenario: &Scenario, execution: &Execution) -> Option<Ending> {
+    match execution.outcome {
+        _ if scenario.race != REQUESTS => None,
+        Outcome::Unknown(_) => None,
+        Outcome::Failed(Failure::Test) => Some(Ending::Fails),
+        _ if execution.has(Fact::Deadlock) || execution.has(Fact::Cut) => Some(Ending::Hangs),
+        _ => Some(Ending::Passes),
+    }
+}
 
 impl<R: Runner> Driver<R> {
     /// `schedule`, with the responses that the simulator needs if it races requests.
@@ -51,7 +63,7 @@ impl<R: Runner> Driver<R> {
         let earlier = self.oracle.runs.iter().filter(|run| run.order == order).count() as u64;
         // An eager run has the random numbers of the race, and its order of background tasks.
         let (explorer, seed) = match tempo {
-            Tempo::Eager => (raced.settings.explorer, raced.seed),
+            Tempo::Eager | Tempo::Instant => (raced.settings.explorer, raced.seed),
             Tempo::Settled | Tempo::Slow => (Explorer::Rr, raced.seed + earlier * SEED_STEP),
         };
         let scenario = Some(Scenario { serial: Some((order.to_vec(), tempo)), ..scenario });
@@ -60,10 +72,11 @@ impl<R: Runner> Driver<R> {
             seed,
             Vec::new(),
         ))?;
-        let Oracle { masks, runs, scenario, serial_schedules, .. } = &mut self.oracle;
-        let is_comparable = |run: &&SerialRun| run.order == order && run.tempo != Tempo::Eager;
-        if let Some(first) = runs.iter().find(is_comparable).filter(|_| tempo != Tempo::Eager) {
-            masks.learn(&first.execution.calls, &execution.calls, scenario.race == REQUESTS);
+        let Oracle { masks, runs, serial_schedules, .. } = &mut self.oracle;
+        let shows_masks = |tempo| matches!(tempo, Tempo::Settled | Tempo::Slow);
+        if let Some(first) = runs.iter().find(|run| run.order == order && shows_masks(run.tempo) && shows_masks(tempo))
+        {
+            masks.learn(&first.execution.observations, &execution.observations);
         }
         *serial_schedules += 1;
         runs.push(SerialRun { order: order.to_vec(), tempo, execution: Rc::clone(&execution) });
@@ -79,8 +92,13 @@ impl<R: Runner> Driver<R> {
         }
     }
 
-    /// Runs the `orders` until one gives the outcome of the `raced` calls. Returns whether one does.
-    fn finds_serial_order(&mut self, schedule: &Schedule, raced: &[Call], orders: &[Vec<usize>]) -> io::Result<bool> {
+    /// Runs the `orders` until one gives the outcome of the `raced` execution. Returns whether one does.
+    fn finds_serial_order(
+        &mut self,
+        schedule: &Schedule,
+        raced: &Execution,
+        orders: &[Vec<usize>],
+    ) -> io::Result<bool> {
         if self.oracle.is_explained(raced, orders, 0) {
             return Ok(true);
         }
@@ -91,14 +109,29 @@ impl<R: Runner> Driver<R> {
                 return Ok(true);
             }
         }
+        if self.oracle.is_nearly_explained(raced, orders) {
+            return Ok(true);
+        }
         if self.oracle.rejected.contains(&self.oracle.signature(raced, orders)) {
             return Ok(false);
         }
-        for (tempo, order) in REPETITIONS.iter().flat_map(|tempo| orders.iter().map(move |order| (*tempo, order))) {
+        let is_http = self.oracle.scenario.race == REQUESTS;
+        let tempos = REPETITIONS.iter().filter(|tempo| is_http || **tempo != Tempo::Instant);
+        for (tempo, order) in tempos.flat_map(|tempo| orders.iter().map(move |order| (*tempo, order))) {
             let (known, masks) = (self.oracle.runs.len(), self.oracle.masks.clone());
             self.run_serially(schedule, order, tempo)?;
             // With a new mask, an earlier run may fit.
             if self.oracle.is_explained(raced, orders, if masks == self.oracle.masks { known } else { 0 }) {
+                return Ok(true);
+            }
+        }
+        if is_http {
+            // The runs with fewer requests show what each request adds.
+            for order in self.oracle.scenario.racing_slots().map(|slot| vec![slot]).chain([Vec::new()]) {
+                self.serial_run(schedule, &order)?;
+            }
+            self.oracle.learn_numbers();
+            if self.oracle.is_nearly_explained(raced, orders) {
                 return Ok(true);
             }
         }
@@ -115,6 +148,8 @@ impl<R: Runner> Driver<R> {
             // The response that stands in for an earlier request may have failed the test.
             return Ok(scenario.race == REQUESTS);
         }
+        execution.observations = Observations::of(scenario, &execution.calls, ending(scenario, execution));
+        self.oracle.oversized.extend(execution.observations.oversized());
         let is_over = execution.calls.iter().all(|call| call.status == Status::Returned);
         match execution.outcome {
             Outcome::Unknown(_) if is_over && execution.has(Fact::Cut) => execution.outcome = Outcome::Passed,
@@ -128,13 +163,13 @@ impl<R: Runner> Driver<R> {
         if self.oracle.runs.len() > RUNS_MAX {
             self.oracle.runs.clear();
         }
-        let orders = possible_orders(scenario, &execution.calls);
-        if execution.calls.iter().any(|call| call.result.0.starts_with(FAILS)) {
+        let orders = possible_orders(scenario, execution);
+        if execution.calls.iter().any(|call| call.source == Source::Function && call.result.0.starts_with(FAILS)) {
             execution.outcome = Outcome::Failed(Failure::Test);
         } else if orders.len() > ORDERS_MAX {
             execution.outcome = Outcome::Unknown("its calls have too many serial orders".to_owned());
-        } else if !self.finds_serial_order(schedule, &execution.calls, &orders)? {
-            execution.mismatch = self.oracle.mismatch(&execution.calls, &orders).map(Box::new);
+        } else if !self.finds_serial_order(schedule, execution, &orders)? {
+            execution.mismatch = self.oracle.mismatch(execution, &orders).map(Box::new);
             let no_serial_run = || Outcome::Unknown("no serial order of its calls runs to its end".to_owned());
             execution.outcome =
                 execution.mismatch.as_ref().map_or_else(no_serial_run, |_| Outcome::Failed(Failure::NotSerial));

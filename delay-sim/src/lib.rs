@@ -5,6 +5,7 @@
 //! cargo-delay and its driver use only the public modules and [`SOURCES`].
 
 pub mod access;
+pub mod http;
 pub mod procfs;
 pub mod scenario;
 mod text;

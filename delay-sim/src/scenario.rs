@@ -15,6 +15,13 @@ pub const CALLER: &str = "caller ";
 /// The result of an HTTP request whose connection has ended without a response.
 pub const NO_RESPONSE: &str = "no response";
 
+/// Stands in a route for a segment that may differ between runs or be a secret.
+pub const ANY_SEGMENT: &str = "{id}";
+
+/// A longer row of letters, or of consonants, is no word.
+const LETTERS_MAX: usize = 18;
+const CONSONANTS_MAX: usize = 5;
+
 /// Begins the result of a call that has panicked.
 pub const PANICS: &str = "panics: ";
 
@@ -118,6 +125,16 @@ record! {
 }
 
 named! {
+    /// What the tower layer shows of an exchange, after the head of its request.
+    Part {
+        RequestBody = "request-body",
+        /// The message with as much of its body as is ready. It is empty if the request has failed or was dropped.
+        Response = "response",
+        ResponseBody = "response-body",
+    }
+}
+
+named! {
     /// How far a call has got.
     Status {
         NotBegun = "not-begun",
@@ -128,16 +145,43 @@ named! {
     }
 }
 
+named! {
+    /// What a [`Call`] stands for, and what its result holds.
+    Source {
+        /// The `Debug` text of what a function has returned.
+        Function = "function",
+        /// The response to a request of the test.
+        Request = "request",
+        /// The rows that a query of the test has found.
+        Query = "query",
+        /// The response to a request that the service has sent.
+        Outgoing = "outgoing",
+        /// A response that was open during the race, or the slot whose response the test has got.
+        Input = "input",
+        /// What std has printed of the first panic after the race, or of the error that the test has returned.
+        Failure = "failure",
+    }
+}
+
 record! {
-    /// A call of a scenario, or something that a test has read after a race of its requests.
+    /// A call of a scenario, or something else that belongs to the outcome of a race of requests.
     Call '\t' {
         name: Text,
         status: Status,
         /// The ranks of its beginning and its end among those of all calls.
         began: u32,
         ended: u32,
-        /// A response has a line for its status, one for each header, and one for its body.
+        source: Source,
+        /// The bytes of a request, or a hash of a query with its values.
+        request: Text,
         result: Text,
+    }
+}
+
+impl Call {
+    pub fn returned(source: Source, name: &str, result: String) -> Self {
+        let (name, request, result) = (Text(name.to_owned()), Text::default(), Text(result));
+        Self { name, status: Status::Returned, began: 0, ended: 0, source, request, result }
     }
 }
 
@@ -150,6 +194,8 @@ named! {
         Slow = "slow",
         /// Each begins as soon as the call before has returned.
         Eager = "eager",
+        /// As if the calls took no time: the date stands still meanwhile, and their background tasks catch up before the test goes on.
+        Instant = "instant",
     }
 }
 
@@ -211,8 +257,25 @@ impl FromStr for Scenario {
     }
 }
 
-/// The path of a request's `target`, with `{id}` for each segment that may differ between runs or be a secret.
+/// Whether `part` can be pronounced, and has capitals only where words begin, as in `resetPassword`.
+fn is_phrase(part: &str) -> bool {
+    let words: Vec<&[u8]> = part.as_bytes().chunk_by(|_, next| !next.is_ascii_uppercase()).collect();
+    let is_word = |word: &&[u8]| {
+        let mut consonants = word.split(|letter| b"aeiouy".contains(&letter.to_ascii_lowercase()));
+        word.len() <= LETTERS_MAX && consonants.all(|row| row.len() <= CONSONANTS_MAX)
+    };
+    words.iter().all(is_word)
+        && (words.len() == 1 || part.len() >= 3 * words.len() && words.iter().all(|word| word.len() > 1))
+}
+
+/// The path of a request's `target`, with [`ANY_SEGMENT`] for each segment that does not consist of words.
 pub fn route(target: &str) -> String {
+    let is_fixed = |segment: &str| segment.split(['-', '_', '.']).all(is_phrase);
+    former_route(target).split('/').map(|it| if is_fixed(it) { it } else { ANY_SEGMENT }).collect::<Vec<_>>().join("/")
+}
+
+/// The route in release 0.4, which keeps any segment that consists of letters.
+pub(crate) fn former_route(target: &str) -> String {
     let is_version = |segment: &str| segment.len() <= 3 && segment.starts_with('v');
     let is_word = |segment: &str| {
         segment.len() <= 32 && segment.bytes().all(|it| it.is_ascii_alphabetic() || b"-_.".contains(&it))
@@ -220,24 +283,7 @@ pub fn route(target: &str) -> String {
     // A gRPC service has a dotted name, as in `shop.v1.Orders`.
     let is_fixed = |segment: &str| segment.split('.').all(|part| is_word(part) || is_version(part));
     let path = target.split(['?', '#']).next().unwrap_or_default();
-    path.split('/').map(|segment| if is_fixed(segment) { segment } else { "{id}" }).collect::<Vec<_>>().join("/")
-}
-
-/// What the `result` of a request says about success or refusal: the status, and where it redirects to.
-pub fn answer_kind(result: &str) -> String {
-    let kind = |(index, line): (usize, &str)| match line.split_once(": ") {
-        _ if index == 0 => Some(line.to_owned()),
-        Some(("location", target)) => Some(route(target)),
-        Some(("grpc-status", code)) => Some(format!("grpc-status {code}")),
-        _ => None,
-    };
-    result.lines().enumerate().filter_map(kind).collect::<Vec<_>>().join(" ")
-}
-
-/// Whether the `result` of a request is a 4xx, or a status of gRPC that stands for one.
-pub fn is_refusal(result: &str) -> bool {
-    let is_client_error = |code| matches!(code, "3" | "5" | "6" | "7" | "8" | "9" | "10" | "11" | "16");
-    result.starts_with('4') || result.lines().filter_map(|line| line.strip_prefix("grpc-status: ")).any(is_client_error)
+    path.split('/').map(|segment| if is_fixed(segment) { segment } else { ANY_SEGMENT }).collect::<Vec<_>>().join("/")
 }
 
 #[cfg(test)]
@@ -268,6 +314,8 @@ mod tests {
         for (target, expected) in [
             ("/v2/orders/17/items?token=secret", "/v2/orders/{id}/items"),
             ("/users/bo@example.com", "/users/{id}"),
+            ("/links/wq_SEKRETxLm/kTbRwaLpQe/qzxkvhwpa/SEKRET", "/links/{id}/{id}/{id}/{id}"),
+            ("/rpc/getUserById/sign-up/healthcheck/", "/rpc/getUserById/sign-up/healthcheck/"),
             ("/shop.v1.Orders/Place", "/shop.v1.Orders/Place"),
         ] {
             assert_eq!(route(target), expected);

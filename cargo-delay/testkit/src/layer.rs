@@ -5,7 +5,9 @@
 
 use crate::{
     scenario::{self, Catalog, Pending},
-    simulator::{delay_sim_begin_request, delay_sim_end_request, delay_sim_hold_request, held_response},
+    simulator::{
+        delay_sim_begin_request, delay_sim_hold_request, delay_sim_pass_part, delay_sim_reads_ahead, held_response,
+    },
 };
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, request, response};
@@ -16,10 +18,18 @@ use std::{
     future, mem,
     pin::Pin,
     sync::{Arc, Mutex, PoisonError},
-    task::{Context, Poll},
+    task::{Context, Poll, Waker},
 };
 
 const TRAILER: &str = "delay-trailer-";
+
+/// The parts of an exchange, as `delay-sim/src/scenario.rs` names them.
+const REQUEST_BODY: &str = "request-body";
+const RESPONSE: &str = "response";
+const RESPONSE_BODY: &str = "response-body";
+
+/// A stream may always have more to give, so the layer reads no more frames than this before the test asks for them.
+const READY_FRAMES_MAX: usize = 1_024;
 
 /// Lets `cargo delay test --race-requests` race the requests of a service that a test calls with `oneshot`, by HTTP/2 or with tonic.
 ///
@@ -44,6 +54,8 @@ pub struct RaceBody<B: Body> {
     /// The frames that the layer has read ahead.
     frames: VecDeque<Result<Frame<Bytes>, B::Error>>,
     rest: Option<Pin<Box<B>>>,
+    /// The exchange and the part as which the simulator sees the rest.
+    watched: Option<(usize, &'static str)>,
 }
 
 impl<B: Body> Debug for RaceBody<B> {
@@ -56,24 +68,32 @@ impl<B: Body> Unpin for RaceBody<B> {}
 
 impl<B: Body> Default for RaceBody<B> {
     fn default() -> Self {
-        Self { frames: VecDeque::new(), rest: None }
+        Self { frames: VecDeque::new(), rest: None, watched: None }
     }
 }
 
 impl<B: Body<Data = Bytes>> RaceBody<B> {
     fn new(body: B) -> Self {
-        Self { frames: VecDeque::new(), rest: Some(Box::pin(body)) }
+        Self { frames: VecDeque::new(), rest: Some(Box::pin(body)), watched: None }
     }
 
     fn of(Content { data, trailers }: Content) -> Self {
         let data = (!data.is_empty()).then(|| Frame::data(data.into()));
         let trailers = (!trailers.is_empty()).then(|| Frame::trailers(trailers));
-        Self { frames: data.into_iter().chain(trailers).map(Ok).collect(), rest: None }
+        Self { frames: data.into_iter().chain(trailers).map(Ok).collect(), rest: None, watched: None }
     }
 
-    fn poll_read_ahead(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        while let Some(rest) = &mut self.rest {
-            let frame = std::task::ready!(rest.as_mut().poll_frame(context));
+    fn poll_rest(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
+        let polled = self.rest.as_mut().map_or(Poll::Ready(None), |rest| rest.as_mut().poll_frame(context));
+        if let (Poll::Ready(Some(Ok(frame))), Some((index, part))) = (&polled, self.watched) {
+            delay_sim_pass_part(index, part.into(), frame.data_ref().map_or(&[][..], |data| data).into());
+        }
+        polled
+    }
+
+    fn poll_read_ahead(&mut self, context: &mut Context<'_>, frames_max: usize) -> Poll<()> {
+        while self.rest.is_some() && self.frames.len() < frames_max {
+            let frame = std::task::ready!(self.poll_rest(context));
             self.rest.take_if(|_| !matches!(frame, Some(Ok(_))));
             self.frames.extend(frame);
         }
@@ -93,10 +113,7 @@ impl<B: Body<Data = Bytes>> Body for RaceBody<B> {
     type Error = B::Error;
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
-        match (self.frames.pop_front(), &mut self.rest) {
-            (None, Some(rest)) => rest.as_mut().poll_frame(context),
-            (frame, _) => Poll::Ready(frame),
-        }
+        self.frames.pop_front().map_or_else(|| self.poll_rest(context), |frame| Poll::Ready(Some(frame)))
     }
 
     fn is_end_stream(&self) -> bool {
@@ -120,7 +137,7 @@ struct Content {
 
 async fn read_whole(body: impl Body<Data = Bytes>) -> Content {
     let mut body = RaceBody::new(body);
-    future::poll_fn(|context| body.poll_read_ahead(context)).await;
+    future::poll_fn(|context| body.poll_read_ahead(context, usize::MAX)).await;
     body.content()
 }
 
@@ -219,17 +236,23 @@ where
         let head = message(&format!("{} {target} HTTP/1.1", request.method()), request.headers(), &Content::default());
         let (mut index, mut is_held) = (0, false);
         let is_watched = delay_sim_begin_request((&head).into(), &mut index, &mut is_held);
+        let watched = is_watched.then_some((index, REQUEST_BODY));
+        let mut request = request.map(|body| RaceBody { watched, ..RaceBody::new(body) });
         if is_held {
             let (service, (head, body)) = (self.0.clone(), request.into_parts());
             return Box::pin(async move { Ok(hold(index, sender(service, head, read_whole(body).await)).await) });
         }
-        let (response, ended) = (self.0.call(request.map(RaceBody::new)), is_watched.then(|| Ended(Vec::new())));
+        if is_watched && request.body().size_hint().exact().is_some() && delay_sim_reads_ahead() {
+            _ = request.body_mut().poll_read_ahead(&mut Context::from_waker(Waker::noop()), READY_FRAMES_MAX);
+        }
+        let (response, ended) = (self.0.call(request), is_watched.then(|| Ended(index, Vec::new())));
         Box::pin(async move {
             let (head, mut body) = response.await?.map(RaceBody::new).into_parts();
             if let Some(mut ended) = ended {
-                // A stream may never end, so only the frames that are ready count.
-                _ = future::poll_fn(|context| Poll::Ready(body.poll_read_ahead(context))).await;
-                ended.0 = response_message(&head, &body.content());
+                // A stream may never end, so the frames that are not ready count when the test reads them.
+                _ = future::poll_fn(|context| Poll::Ready(body.poll_read_ahead(context, READY_FRAMES_MAX))).await;
+                ended.1 = response_message(&head, &body.content());
+                body.watched = Some((index, RESPONSE_BODY));
             }
             Ok(Response::from_parts(head, body))
         })
@@ -237,10 +260,10 @@ where
 }
 
 /// Tells the simulator the response, also if there is none because the request has failed or was dropped.
-struct Ended(Vec<u8>);
+struct Ended(usize, Vec<u8>);
 
 impl Drop for Ended {
     fn drop(&mut self) {
-        delay_sim_end_request((&self.0).into());
+        delay_sim_pass_part(self.0, RESPONSE.into(), (&self.1).into());
     }
 }

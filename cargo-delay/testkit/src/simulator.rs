@@ -49,7 +49,9 @@ exported! {
     #[cfg(feature = "tower")]
     fn delay_sim_hold_request() -> usize;
     #[cfg(feature = "tower")]
-    fn delay_sim_end_request(response: Slice<'_>) -> ();
+    fn delay_sim_reads_ahead() -> bool;
+    #[cfg(feature = "tower")]
+    fn delay_sim_pass_part(index: usize, part: Slice<'_>, bytes: Slice<'_>) -> ();
     #[cfg(feature = "tower")]
     fn delay_sim_held_response(buffer: *mut u8, capacity: usize) -> usize;
 }

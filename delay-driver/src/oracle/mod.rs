@@ -1,20 +1,31 @@
 //! Compares the outcome of a race with those of its serial orders. `serial.rs` runs those orders.
 
+mod comparison;
+mod differences;
 mod masks;
+mod messages;
+mod numbers;
+pub(crate) mod observed;
+pub(crate) mod operations;
 pub(crate) mod orders;
 pub(crate) mod values;
 
-use crate::{
-    execution::Execution,
-    mismatch::{Mismatch, Row},
+use crate::{execution::Execution, mismatch::Mismatch};
+use comparison::{Comparison, Pair, RacingNumbers};
+use delay_sim::{
+    scenario::{Callable, Scenario, Status, Tempo},
+    wire::MILLISECOND,
 };
-use delay_sim::scenario::{Call, Callable, REQUESTS, Scenario, Status, Tempo};
 use masks::Masks;
+use numbers::{Leeway, Numbers};
+use observed::Observed;
 use orders::keeps_precedence;
 use std::{
     collections::{BTreeSet, HashSet},
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     rc::Rc,
 };
+use values::Value;
 
 /// An outcome that depends on the seed needs serial runs of its own, so a long search would otherwise keep more and more of them.
 pub(crate) const RUNS_MAX: usize = 4_096;
@@ -35,90 +46,131 @@ pub(crate) struct Oracle {
     /// The runs are those of the latest scenario.
     pub(crate) scenario: Scenario,
     pub(crate) runs: Vec<SerialRun>,
-    /// The outcomes of that scenario for which all orders have had their repetitions.
-    pub(crate) rejected: HashSet<Vec<String>>,
+    /// What those runs say about sequences, once an outcome of requests has needed that.
+    numbers: Option<Numbers>,
+    /// The hashes of the outcomes of that scenario for which all orders have had their repetitions.
+    pub(crate) rejected: HashSet<u64>,
     /// The names of the calls that have panicked in a race, and in a serial order with the same outcome.
     pub(crate) serial_panics: BTreeSet<String>,
+    /// The names of the calls whose bodies were too large to be read.
+    pub(crate) oversized: BTreeSet<String>,
     pub(crate) serial_schedules: u64,
 }
 
 impl Oracle {
-    /// The calls of a `raced` execution beside those of a serial `run`, as far as both have them.
-    fn compare(&self, raced: &[Call], run: &SerialRun) -> Vec<Row> {
-        let pairs: Vec<_> = raced.iter().zip(&run.execution.calls).take_while(|(a, b)| a.name == b.name).collect();
-        let counts = |slot: usize| match pairs[slot].0.status {
-            Status::Cancelled => false,
-            _ => run.order.contains(&slot) || !self.scenario.racing_slots().contains(&slot),
-        };
-        let results = |side: fn(&(&Call, &Call)) -> Call| {
-            let calls: Vec<Call> =
-                (0..pairs.len()).filter(|slot| counts(*slot)).map(|slot| side(&pairs[slot])).collect();
-            self.masks.apply(&calls, self.scenario.race == REQUESTS).into_iter()
-        };
-        let (mut raced, mut serial) = (results(|pair| pair.0.clone()), results(|pair| pair.1.clone()));
-        let row = |(slot, (a, b)): (usize, &(&Call, &Call))| {
-            let text = |call: &Call, results: &mut dyn Iterator<Item = String>| {
-                let result = if counts(slot) { results.next().unwrap_or_default() } else { call.result.0.clone() };
-                status_text(call.status).map_or(result, str::to_owned)
+    /// The runs from the index `first` on that have one of the `orders`, and have made the calls of the `raced` execution.
+    fn candidates<'a>(
+        &'a self,
+        raced: &'a Execution,
+        orders: &[Vec<usize>],
+        first: usize,
+    ) -> impl Iterator<Item = (&'a SerialRun, Pair<'a>)> {
+        let is_candidate = move |SerialRun { order, execution, .. }: &&SerialRun| {
+            let has_call = |slot: usize| {
+                execution.observations.calls.get(slot).is_some_and(|call| call.name == raced.calls[slot].name.0)
             };
-            let (raced, serial) = (text(a, &mut raced), text(b, &mut serial));
-            Row {
-                name: a.name.0.clone(),
-                differs: counts(slot) && (a.status != b.status || raced != serial),
-                raced,
-                serial,
-            }
+            orders.contains(order) && execution.passes() && (0..self.scenario.slots().count()).all(has_call)
         };
-        pairs.iter().enumerate().map(row).collect()
+        self.runs[first..].iter().filter(is_candidate).map(move |run| {
+            let is_skipped = |slot: &usize| raced.calls[*slot].status == Status::Cancelled || !run.order.contains(slot);
+            let is_longer = run.execution.totals.nanoseconds >= raced.totals.nanoseconds + MILLISECOND / 2;
+            let pair = Pair {
+                scenario: &self.scenario,
+                masks: &self.masks,
+                sides: [&raced.observations, &run.execution.observations],
+                skipped: self.scenario.racing_slots().filter(is_skipped).collect(),
+                is_serial_longer: is_longer && run.tempo == Tempo::Settled,
+            };
+            (run, pair)
+        })
     }
 
-    fn explains(&self, raced: &[Call], run: &SerialRun) -> bool {
-        let (serial, slots) = (&run.execution.calls, self.scenario.slots().count());
-        let is_same = |(a, b): (&Call, &Call)| (a.status, &a.result) == (b.status, &b.result);
-        run.execution.passes()
-            && serial.len() >= slots
-            && keeps_precedence(&run.order, raced, serial)
-            && raced.iter().zip(serial).take(slots).all(|(a, b)| a.name == b.name)
-            && (raced.iter().zip(serial).all(is_same) || self.compare(raced, run).iter().all(|row| !row.differs))
+    /// Those candidates in which the calls follow each other as in the race.
+    fn witnesses<'a>(
+        &'a self,
+        raced: &'a Execution,
+        orders: &[Vec<usize>],
+        first: usize,
+    ) -> impl Iterator<Item = Pair<'a>> {
+        let candidates = self.candidates(raced, orders, first);
+        candidates
+            .filter(|(run, _)| keeps_precedence(&run.order, &raced.calls, &run.execution.calls))
+            .map(|(_, pair)| pair)
     }
 
-    /// Whether one of the runs from the index `first` on has one of the `orders`, and the outcome of the `raced` calls.
-    pub(crate) fn is_explained(&self, raced: &[Call], orders: &[Vec<usize>], first: usize) -> bool {
-        self.runs[first..].iter().any(|run| orders.contains(&run.order) && self.explains(raced, run))
+    fn compare(&self, pair: &Pair<'_>, racing_numbers: RacingNumbers) -> Comparison {
+        pair.compare(self.numbers.as_ref().unwrap_or(&Numbers::default()), racing_numbers)
+    }
+
+    /// Whether one of the runs from the index `first` on has one of the `orders`, and the outcome of the `raced` execution.
+    pub(crate) fn is_explained(&self, raced: &Execution, orders: &[Vec<usize>], first: usize) -> bool {
+        let witnesses = || self.witnesses(raced, orders, first);
+        witnesses().any(|pair| pair.sides[0] == pair.sides[1])
+            || witnesses().any(|pair| self.compare(&pair, RacingNumbers::Same).is_equal())
+    }
+
+    /// Whether the `raced` requests differ from a serial order only in harmless ways. All `orders` must have run, because each
+    /// allowance applies only if no order does without it:
+    ///
+    /// - The responses may have other numbers of a sequence, unless some order gives those very responses.
+    /// - The test may end in another way, unless it sees the very same in some order.
+    pub(crate) fn is_nearly_explained(&self, raced: &Execution, orders: &[Vec<usize>]) -> bool {
+        if self.numbers.is_none() {
+            return false;
+        }
+        let witnesses = || self.witnesses(raced, orders, 0);
+        let has_same_responses = witnesses().any(|pair| self.compare(&pair, RacingNumbers::Same).has_same_responses);
+        let numbers = if has_same_responses { RacingNumbers::Same } else { RacingNumbers::Renamed };
+        let compared = witnesses().map(|pair| (self.compare(&pair, numbers), pair));
+        let alike: Vec<_> = compared.filter(|(comparison, _)| comparison.has_same_results()).collect();
+        alike.iter().any(|(comparison, _)| comparison.is_equal())
+            || !alike.is_empty() && !alike.iter().any(|(_, pair)| pair.has_same_inputs())
+    }
+
+    /// Learns from the first run of each order which numbers are sequences or counters.
+    pub(crate) fn learn_numbers(&mut self) {
+        let (racing, mut orders) = (self.scenario.racing_slots(), BTreeSet::new());
+        let is_first =
+            |run: &&SerialRun| run.execution.observations.calls.len() >= racing.end && orders.insert(run.order.clone());
+        let outcomes: Vec<_> =
+            self.runs.iter().filter(is_first).map(|run| (&run.order, run.execution.observations.parts())).collect();
+        let runs = outcomes.iter().map(|(order, parts)| {
+            let indices = (0..racing.start).chain(order.iter().copied()).chain(racing.end..parts.len());
+            (indices.map(|at| &parts[at]).collect(), racing.start..racing.start + order.len())
+        });
+        self.numbers = Some(Numbers::learn(&runs.collect::<Vec<_>>()));
+    }
+
+    /// These `responses` without their random parts and the order of their lists.
+    pub(crate) fn masked_responses(&self, responses: &[Observed]) -> Vec<Value> {
+        self.masks.apply_loosely(responses, &Leeway::default())
     }
 
     /// Forgets the runs of another scenario.
     pub(crate) fn turn_to(&mut self, scenario: &Scenario) {
         if self.scenario != *scenario {
-            (self.scenario, self.runs) = (scenario.clone(), Vec::new());
+            (self.scenario, self.runs, self.numbers) = (scenario.clone(), Vec::new(), None);
             self.rejected.clear();
         }
     }
 
-    pub(crate) fn signature(&self, raced: &[Call], orders: &[Vec<usize>]) -> Vec<String> {
-        let mut signature = self.masks.apply(raced, self.scenario.race == REQUESTS);
-        signature.push(format!("{orders:?}"));
-        signature
+    pub(crate) fn signature(&self, raced: &Execution, orders: &[Vec<usize>]) -> u64 {
+        let parts = raced.observations.parts();
+        let heads: Vec<&String> = parts.iter().map(|part| &part.head).collect();
+        BuildHasherDefault::<DefaultHasher>::default().hash_one((heads, self.masks.apply(&parts), orders))
     }
 
     /// There is none if no serial order has got as far as the race.
-    pub(crate) fn mismatch(&self, raced: &[Call], orders: &[Vec<usize>]) -> Option<Mismatch> {
-        let slots = self.scenario.slots().count();
-        let runs = self.runs.iter().filter(|run| orders.contains(&run.order) && run.execution.passes());
-        let compared = runs.map(|run| (self.compare(raced, run), run)).filter(|(rows, _)| rows.len() >= slots);
-        // A run with the same results is no witness only because of its timing, and would show the reader nothing.
-        let distance = |rows: &[Row]| rows.iter().filter(|row| row.differs).count().wrapping_sub(1);
-        let (rows, run) = compared.min_by_key(|(rows, _)| distance(rows))?;
+    pub(crate) fn mismatch(&self, raced: &Execution, orders: &[Vec<usize>]) -> Option<Mismatch> {
+        let compared =
+            self.candidates(raced, orders, 0).map(|(run, pair)| (self.compare(&pair, RacingNumbers::Same), run));
+        // A run with the same outcome is no witness only because of its timing, and would show the reader nothing.
+        let distance = |it: &Comparison| (it.is_equal(), it.rows.iter().filter(|row| row.differs).count());
+        let (comparison, run) = compared.min_by_key(|(comparison, _)| distance(comparison))?;
+        // After another result, it is no news that the test ends in another way.
+        let ending = comparison.ending.clone().filter(|_| comparison.has_same_results());
+        let rows: Vec<_> = comparison.rows.into_iter().chain(ending).collect();
         let masked = self.masks.describe(|name| rows.iter().any(|row| row.name == name));
         Some(Mismatch { scenario: self.scenario.clone(), rows, nearest: run.order.clone(), masked })
-    }
-}
-
-fn status_text(status: Status) -> Option<&'static str> {
-    match status {
-        Status::Returned => None,
-        Status::NotBegun => Some("(not called)"),
-        Status::Pending => Some("(does not return)"),
-        Status::Cancelled => Some("(cancelled)"),
     }
 }

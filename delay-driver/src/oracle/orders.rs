@@ -3,7 +3,8 @@
 //! A call comes after each call that had ended when it began. A call that has never returned comes after all that have, so it has
 //! to be blocked in the final state. A call that was cancelled or refused may be left out.
 
-use delay_sim::scenario::{Call, REQUESTS, Scenario, Status, is_refusal};
+use crate::execution::Execution;
+use delay_sim::scenario::{Call, Scenario, Status};
 
 /// With more orders than this, an outcome gets no verdict.
 pub(crate) const ORDERS_MAX: usize = 2_000;
@@ -41,14 +42,16 @@ impl Orders<'_> {
 }
 
 /// Each order as a list of slots. Those that leave no call out come first, and among them the one in which the calls have ended.
-pub(crate) fn possible_orders(scenario: &Scenario, calls: &[Call]) -> Vec<Vec<usize>> {
+pub(crate) fn possible_orders(
+    scenario: &Scenario,
+    Execution { calls, observations, .. }: &Execution,
+) -> Vec<Vec<usize>> {
     let mut begun: Vec<usize> =
         scenario.racing_slots().filter(|slot| calls[*slot].status != Status::NotBegun).collect();
     begun.sort_by_key(|slot| calls[*slot].ended);
     let mut subsets = vec![begun.clone()];
     for slot in begun {
-        let Call { status, result, .. } = &calls[slot];
-        if *status == Status::Cancelled || scenario.race == REQUESTS && is_refusal(&result.0) {
+        if calls[slot].status == Status::Cancelled || observations.calls[slot].is_refusal {
             let without = |subset: &Vec<usize>| subset.iter().copied().filter(|it| *it != slot).collect();
             subsets.extend(subsets.iter().map(without).collect::<Vec<_>>());
         }

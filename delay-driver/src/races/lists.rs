@@ -132,7 +132,14 @@ impl<R: Runner> Generator<'_, R> {
             if serial.calls.iter().any(|call| call.status != Status::Returned) {
                 return Ok(None);
             }
-            results.extend(self.driver.oracle.masks.apply(serial.calls.iter().skip(before.len()), false));
+            results.extend(
+                self.driver
+                    .oracle
+                    .masks
+                    .apply(serial.observations.calls.iter().skip(before.len()))
+                    .iter()
+                    .map(ToString::to_string),
+            );
         }
         Ok(Some(results))
     }

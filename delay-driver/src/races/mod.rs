@@ -12,8 +12,9 @@ use crate::{
     driver::{Driver, Runner},
     survey::{Stop, Survey},
 };
-use delay_formats::numbers::count;
+use delay_formats::numbers::{bytes, count};
 use delay_sim::{
+    http::BODY_BYTES_MAX,
     scenario::{Callable, Form, REQUESTS},
     wire::Switch,
 };
@@ -54,6 +55,11 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) ->
     races.schedules += driver.oracle.serial_schedules;
     for name in &driver.oracle.serial_panics {
         races.claims.push(format!("{name} can panic, also in a serial order"));
+    }
+    for name in &driver.oracle.oversized {
+        races
+            .claims
+            .push(format!("a body of over {} was compared as one value ({name})", bytes(BODY_BYTES_MAX as u64)));
     }
     if !masked.is_empty() {
         races.claims.push(format!("masks on the results of {}", count(masked.len() as u64, "call")));

@@ -10,14 +10,16 @@ use crate::{
     driver::{Driver, Runner},
     execution::Outcome,
     minimise::Finding,
-    oracle::values::is_id,
+    names::OPERATION_SEPARATOR,
+    oracle::{observed::Observed, values::is_id},
     risk::Risk,
     search::{Pass, Searched, find_bounded_failure, find_failure},
     survey::{Stop, Survey},
 };
 use delay_formats::numbers::count;
 use delay_sim::{
-    scenario::{Call, Callable, NO_RESPONSE, REQUESTS, Role, Scenario, Status, answer_kind},
+    http::Message,
+    scenario::{Call, Callable, NO_RESPONSE, REQUESTS, Role, Scenario, Status},
     wire::{Fact, Settings, Switch},
 };
 use std::{collections::BTreeSet, io, time::Duration};
@@ -47,10 +49,15 @@ fn name_of<'a>(routes: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Whether the user's `pattern` names this `pair`. The routes may be in either order, and a segment in braces stands for any segment.
+/// A route without an operation stands for all its operations.
 pub(crate) fn is_match(pattern: &str, pair: &str) -> bool {
     let fits = |pattern: &str, route: &str| {
+        let [(pattern, wanted), (route, operation)] =
+            [pattern, route].map(|it| it.split_once(OPERATION_SEPARATOR).unwrap_or((it, "")));
         let is_alike = |(pattern, segment): (&str, &str)| pattern == segment || pattern.starts_with('{');
-        pattern.split('/').count() == route.split('/').count() && pattern.split('/').zip(route.split('/')).all(is_alike)
+        (wanted.is_empty() || wanted == operation)
+            && pattern.split('/').count() == route.split('/').count()
+            && pattern.split('/').zip(route.split('/')).all(is_alike)
     };
     let pairs = pattern.split_once(PAIR_SEPARATOR).zip(pair.split_once(PAIR_SEPARATOR));
     pairs.is_some_and(|((a, b), (c, d))| fits(a, c) && fits(b, d) || fits(a, d) && fits(b, c))
@@ -63,10 +70,10 @@ fn depends_on(requests: &[Callable], earlier: usize, later: usize) -> bool {
     words.filter(|word| is_id(word)).any(|word| requests[earlier].response.0.contains(word) && !is_known(word))
 }
 
-/// How many of the repetitions with these `results` come before the last one that gets the usual answer. The answer changes where its
+/// How many of the repetitions with these kinds and `results` come before the last one that gets the usual answer. The answer changes where its
 /// kind does, or else where the results stop changing, as when a body says from then on that nothing is left.
-fn calls_before_boundary(results: &[String]) -> Option<usize> {
-    let of_kind = results.iter().position(|result| answer_kind(result) != answer_kind(&results[0]));
+fn calls_before_boundary(results: &[(impl PartialEq, impl PartialEq)]) -> Option<usize> {
+    let of_kind = results.iter().position(|result| result.0 != results[0].0);
     let of_body = || {
         results.iter().rposition(|it| Some(it) != results.last()).map(|at| at + 1).filter(|at| at + 1 < results.len())
     };
@@ -100,8 +107,10 @@ impl<R: Runner> Racer<'_, R> {
     fn boundary(&mut self, request: usize) -> io::Result<Option<usize>> {
         let settings = self.settings(vec![request; REPETITIONS], vec![Vec::new()]);
         let serial = self.driver.serial_run(&default_schedule(self.driver, &settings), &[])?;
-        let calls = &serial.calls[..serial.calls.len().min(REPETITIONS)];
-        Ok(calls_before_boundary(&self.driver.oracle.masks.apply(calls, true)))
+        let calls = &serial.observations.calls[..serial.observations.calls.len().min(REPETITIONS)];
+        let results: Vec<_> =
+            calls.iter().map(Observed::kind).zip(self.driver.oracle.masked_responses(calls)).collect();
+        Ok(calls_before_boundary(&results))
     }
 
     /// Runs a `pair` in its own order. Returns whether both requests get responses, and notes the reason if not.
@@ -205,12 +214,19 @@ impl<R: Runner> Racer<'_, R> {
         result
     }
 
+    /// An entry of release 0.4 may have a segment that a `name` now hides.
+    fn is_accepted(&self, name: &str, pair: [usize; 2]) -> bool {
+        let former = pair.map(|at| Message::request(&self.requests[at].source.to_bytes()).map(|it| it.former_name()));
+        let former = name_of(former.iter().flatten().map(String::as_str));
+        self.survey.accepted_races.iter().any(|pattern| is_match(pattern, name) || is_match(pattern, &former))
+    }
+
     fn race(&mut self, pair @ [first, second]: [usize; 2]) -> Result<(), Stop> {
         let name = name_of(pair.iter().map(|request| self.requests[*request].name.0.as_str()));
         if self.found.contains(&name) {
             return Ok(());
         }
-        if self.survey.accepted_races.iter().any(|pattern| is_match(pattern, &name)) {
+        if self.is_accepted(&name, pair) {
             self.accepted += 1;
             self.left_out.insert(format!("{name}, because the settings file accepts it"));
         } else if first != second && depends_on(self.requests, first, second) {
@@ -276,7 +292,7 @@ mod tests {
             ("200|1 200|2 200|3 200|4", None),
             ("204 204 204", None),
         ] {
-            let results: Vec<String> = results.split(' ').map(|result| result.replace('|', "\nbody: ")).collect();
+            let results: Vec<_> = results.split(' ').map(|result| result.split_at(3)).collect();
             assert_eq!(calls_before_boundary(&results), before, "{results:?}");
         }
     }
@@ -285,6 +301,9 @@ mod tests {
     fn an_accepted_pair_matches_in_either_order_and_with_placeholders() {
         let pair = "DELETE /carts/{id} & PUT /items/lamp";
         assert!(is_match(pair, pair) && is_match("PUT /items/{name} & DELETE /carts/{cart}", pair));
+        let refunds = "POST /rpc#refund & POST /rpc#refund";
+        assert!(is_match(refunds, refunds) && is_match("POST /rpc & POST /rpc", refunds));
+        assert!(!is_match("POST /{id}#view & POST /rpc", refunds));
         for other in ["PUT /items/desk & DELETE /carts/{id}", "PUT /items & DELETE /carts/{id}", "PUT /items/lamp"] {
             assert!(!is_match(other, pair), "{other}");
         }

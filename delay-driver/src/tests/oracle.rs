@@ -7,7 +7,7 @@ use crate::{
     oracle::{RUNS_MAX, SerialRun},
 };
 use delay_sim::{
-    scenario::{Call, Scenario, Status, Tempo, Text},
+    scenario::{Call, Scenario, Source, Status, Tempo, Text},
     wire::{Fact, Limits, Schedule, Settings, mix},
 };
 use std::{collections::VecDeque, io, rc::Rc, time::Duration};
@@ -105,11 +105,8 @@ impl Runner for Queue {
     fn run(&mut self, schedule: &Schedule, _: Limits) -> io::Result<Execution> {
         let scenario = schedule.settings.scenario.as_ref().unwrap();
         let call = |(_, call): (usize, usize)| Call {
-            name: Text(call.to_string()),
             status: Status::NotBegun,
-            began: 0,
-            ended: 0,
-            result: Text::default(),
+            ..Call::returned(Source::Function, &call.to_string(), String::new())
         };
         let (slots, calls) = (scenario.slots().collect(), scenario.slots().map(call).collect());
         let noise = mix(schedule.seed, scenario.serial.is_some().into());

@@ -2,9 +2,9 @@
 
 use crate::{
     devices::race::traffic::{Held, Sent},
+    http::Message,
     kernel::{Answer, IN, OUT, Socket},
     machine::gates,
-    protocols::http::Message,
     scheduler::Wait,
     turns::{Sim, callers::Caller},
     wire::Site,

@@ -7,6 +7,7 @@
 
 use crate::{
     machine::{frames, real_time::to_timespec},
+    real::epochs::is_date,
     turns::Sim,
     wire::{Fact, Kind, MILLISECOND, Pace},
 };
@@ -53,7 +54,8 @@ impl Sim {
         // Until the test has a connection, its sleeps take no real time.
         let pace = if self.outside.links.is_empty() { Pace::Virtual } else { self.scheduler.limits.pace };
         self.epochs.follow_real_date(clock, now, pace);
-        to_timespec(self.epochs.of(clock) + now)
+        let time = self.epochs.of(clock) + now;
+        to_timespec(if is_date(clock) { self.devices.race.shown_date(time) } else { time })
     }
 }
 

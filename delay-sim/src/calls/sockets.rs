@@ -91,6 +91,7 @@ impl Descriptor<'_> {
             (1, _) => Answer::Refusal,
             _ => Answer::Silence,
         };
+        self.sim.devices.race.connects(self.sim.scheduler, Some(peer.address));
         let is_own_port = self.sim.scheduler.kernel.was_bound(peer.address.port());
         let result = self.sim.scheduler.kernel_now().connect(socket, peer, answer);
         let (kernel, port) = (&self.sim.scheduler.kernel, peer.address.port());

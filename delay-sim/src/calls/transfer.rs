@@ -229,6 +229,8 @@ impl Transfer<'_> {
             let length = sim.scheduler.kernel_now().send_bytes(socket, &bytes[sent..], release)?;
             if follows_requests {
                 sim.devices.race.after_sending(sim.scheduler, socket, &bytes[sent..sent + length]);
+            } else {
+                sim.devices.race.sent_outside(sim.scheduler, socket, &bytes[sent..sent + length]);
             }
             Ok(length)
         })

@@ -271,6 +271,14 @@ impl Kernel {
         if length == 0 && !bytes.is_empty() { Err(libc::EAGAIN) } else { Ok(length) }
     }
 
+    /// Sends `bytes` at once, even if the buffers have no room for them.
+    pub(crate) fn send_all(&mut self, socket: usize, bytes: &[u8]) -> Result<(), i32> {
+        if let rest @ [_, ..] = &bytes[self.send_bytes(socket, bytes, 0)?..] {
+            self.transmit(socket, Segment::Bytes(rest.to_vec()), 0);
+        }
+        Ok(())
+    }
+
     pub(crate) fn receive_bytes(&mut self, socket: usize, most: usize, peeks: bool) -> Result<Vec<u8>, i32> {
         let &mut Stream { state, has_got_fin, other, .. } = self.stream(socket);
         if self.available(socket) == 0 && !has_got_fin {

@@ -23,7 +23,7 @@ pub(crate) struct Epochs {
     are_fresh: bool,
 }
 
-fn is_date(clock: i32) -> bool {
+pub(crate) fn is_date(clock: i32) -> bool {
     matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE)
 }
 

@@ -38,6 +38,9 @@ impl Output {
             scheduler.history.io_errors.judge_at_panic(scheduler.who(), &calls, &mut scheduler.facts);
             self.printable = offset.unwrap_or(0).min(2 * OUTPUT_BYTES_MAX) + PANIC_BYTES_MAX;
         }
+        if fd == libc::STDERR_FILENO {
+            devices.race.prints_error(scheduler, bytes);
+        }
         let room = offset.map_or(bytes.len(), |offset| self.printable.max(OUTPUT_BYTES_MAX).saturating_sub(offset));
         let kept = bytes.len().min(room);
         // SAFETY: the call reads no more than `bytes` holds.

@@ -11,6 +11,9 @@ use crate::{
 /// A call that has not returned after this much virtual time is taken to wait for another caller.
 const BLOCKED_AFTER: u64 = 600_000 * MILLISECOND;
 
+/// With [`Tempo::Instant`], the background tasks of the calls get this much time.
+const CATCHING_UP: u64 = 1_000 * MILLISECOND;
+
 /// The thread of one caller of a scenario. Caller 0 makes the calls before and after the race, and releases the racing calls.
 pub(crate) struct Caller<'a> {
     pub(crate) sim: &'a mut Sim,
@@ -48,6 +51,10 @@ impl Caller<'_> {
         self.sim.devices.race.stop_racing(self.sim.scheduler);
         if self.sim.devices.race.has_open_call(None) {
             self.sim.end(Fact::Raced, "");
+        }
+        if matches!(scenario.serial, Some((_, Tempo::Instant))) {
+            let deadline = self.sim.scheduler.clock.after(CATCHING_UP);
+            self.sim.pause(Wait::Calls, Some(deadline));
         }
         (scenario.racing_slots().end..scenario.slots().count())
             .for_each(|slot| _ = self.sim.devices.race.release_call(self.sim.scheduler, slot));

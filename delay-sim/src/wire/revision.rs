@@ -20,7 +20,7 @@ use std::{
 };
 
 /// The revision of the rules of a new search. A trace that names no revision has the first.
-pub const REVISION: u32 = 4;
+pub const REVISION: u32 = 5;
 
 /// Without [`Rule::RequestTime`], a request is held back for fewer requests and steps, by this factor.
 pub const SHORT_HOLD_DIVISOR: u32 = 10;
@@ -52,6 +52,11 @@ pub enum Rule {
     SuspectedGuards,
     /// The events of a pin are worded as in a report of this release. Those of an older pin are left as they are.
     PresentWording,
+    /// The name of a request has its operation, and hides tokens that consist of letters. Before, it had only the method and the route.
+    RequestNames,
+    /// The test's requests include those beside a long poll, and none from the service's background tasks. Before, a request was
+    /// the test's whenever no other one was open, so the requests had other numbers.
+    RequestSenders,
     /// A crash can lose any unsynced block, length or name. Before, it was [`crash_whole_file`] for each file.
     PowerCuts,
     /// Calls such as `pwrite`, `openat` and `renameat` are steps, also by their numbers. Before, they were passed on.
@@ -73,6 +78,7 @@ impl Rule {
     /// The first revision that has this rule.
     pub(super) fn since(self) -> u32 {
         match self {
+            Self::RequestNames | Self::RequestSenders => 5,
             Self::ChildDelays
             | Self::ExactWorkers
             | Self::WorkerHooks

@@ -54,7 +54,10 @@ impl Session<'_> {
         let (wants_all, earlier) = (self.job.policy.wants_all_findings, self.reported.origins.len());
         if !wants_all || self.driver.remember_failure(found) {
             self.report(found, &if earlier == 0 { String::new() } else { format!(".{}", earlier + 1) })?;
-            print_output(&found.execution, self.job, ..)?;
+            // After a race of requests, a failed assertion may print a whole response. A replay shows that output.
+            if !found.execution.races_requests() {
+                print_output(&found.execution, self.job, ..)?;
+            }
             self.reported.origins.push(found.origin.clone());
         } else {
             self.reported.repetitions += 1;
@@ -224,7 +227,8 @@ impl Session<'_> {
     }
 
     pub(super) fn story<'e>(&self, execution: &'e Execution) -> io::Result<Story<'e>> {
-        let may_hold_secrets = !self.job.servers.is_empty() || execution.has(Fact::UsesServer);
+        let may_hold_secrets =
+            !self.job.servers.is_empty() || execution.has(Fact::UsesServer) || execution.races_requests();
         Ok(Story::of(self.names()?, execution, &self.driver.expected_panics(), may_hold_secrets))
     }
 

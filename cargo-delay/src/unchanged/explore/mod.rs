@@ -4,6 +4,7 @@
 
 mod attach;
 mod budget;
+mod constants;
 mod excused;
 mod finding;
 mod gateway;

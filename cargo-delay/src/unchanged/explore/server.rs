@@ -1,6 +1,6 @@
 //! Has the test binary run one schedule after another.
 
-use super::{gateway::Gateway, sharing};
+use super::{constants::Constants, gateway::Gateway, sharing};
 use crate::{
     run::{family::Family, outcome::is_sigkill},
     suite::job::{JOB_ENV, Job},
@@ -44,6 +44,7 @@ pub(super) struct Server<'a> {
     runner: Option<String>,
     pub(super) gateway: Gateway<'a>,
     emitter: &'a Emitter,
+    constants: Constants<'a>,
     started: Instant,
     pub(super) progress: Progress,
     /// The file of the request, which the command removes to ask for an early end.
@@ -105,6 +106,7 @@ impl<'a> Server<'a> {
             runner: job.runner.first().cloned(),
             gateway,
             emitter,
+            constants: Constants::of(&job.binary),
             started: Instant::now(),
             progress: Progress::default(),
             request: None,
@@ -204,6 +206,10 @@ impl Runner for Server<'_> {
 
     fn elapsed(&self) -> Duration {
         self.started.elapsed().saturating_sub(self.gateway.waited)
+    }
+
+    fn is_constant(&mut self, word: &str) -> bool {
+        self.constants.contain(word)
     }
 
     fn is_interrupted(&self) -> bool {

@@ -3,10 +3,11 @@
 //! Caller 0 makes the calls before the race, releases the racing calls, and makes the calls after the race. The search is offered
 //! deviations only while the racing calls run. `traffic.rs` finds the calls of a race of HTTP requests.
 
+mod exchange;
 pub(crate) mod traffic;
 
 use crate::{
-    scenario::{Call, Callable, Form, Role, Scenario, Status, Tempo, Text},
+    scenario::{Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
     scheduler::{Scheduler, Wait},
     wire::{Effect, Fact, Kind, Reply, Site},
 };
@@ -14,6 +15,9 @@ use std::collections::VecDeque;
 
 /// A future that keeps waking itself is a spin loop. It can be cancelled only in its first rounds.
 const CANCELLATIONS_PER_SITE: u32 = 8;
+
+/// The date stands still for this many readings, so that a loop which waits for the next millisecond ends.
+const STILL_READINGS_MAX: u32 = 1_000;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
@@ -46,13 +50,15 @@ pub(crate) struct Race {
     callables: Vec<Callable>,
     /// The first of the callables that belong to the next race in the test's code.
     next_callable: usize,
-    /// Those of the scenario by slot, and then the test's later reads.
+    /// Those of the scenario by slot.
     calls: Vec<Call>,
     callers: Vec<Caller>,
     /// How many calls have begun or ended.
     rank: u32,
     /// The first step of the racing calls.
     first_step: u32,
+    /// With [`Tempo::Instant`], the date of the racing calls and how often they have read it.
+    still_date: Option<(u64, u32)>,
     traffic: traffic::Traffic,
 }
 
@@ -69,6 +75,17 @@ impl Race {
     pub(crate) fn has_slow_tempo(&self) -> bool {
         let is_slow = |scenario: &Scenario| matches!(scenario.serial, Some((_, Tempo::Slow)));
         self.stage > Stage::NotReached && self.scenario().is_some_and(is_slow)
+    }
+
+    /// What the program reads when its clock has this `date`.
+    pub(crate) fn shown_date(&mut self, date: u64) -> u64 {
+        let is_instant = |scenario: &Scenario| matches!(scenario.serial, Some((_, Tempo::Instant)));
+        if self.stage != Stage::Racing || !self.scenario().is_some_and(is_instant) {
+            return date;
+        }
+        let (first, readings) = self.still_date.get_or_insert((date, 0));
+        *readings += 1;
+        if *readings <= STILL_READINGS_MAX { *first } else { date }
     }
 
     /// The test's code names a call of its next race.
@@ -98,11 +115,8 @@ impl Race {
     fn begin_scenario(&mut self, scheduler: &mut Scheduler, name: impl Fn(usize) -> Text) -> usize {
         let scenario = self.scenario().cloned().unwrap_or_default();
         let not_begun = |(_, call)| Call {
-            name: name(call),
             status: Status::NotBegun,
-            began: 0,
-            ended: 0,
-            result: Text::default(),
+            ..Call::returned(Source::Function, &name(call).0, String::new())
         };
         self.calls = scenario.slots().map(not_begun).collect();
         self.callers.resize_with(1 + scenario.callers.len(), Caller::default);
@@ -203,9 +217,10 @@ impl Race {
     pub(crate) fn race_replies(&mut self, scheduler: &Scheduler) -> Vec<Reply> {
         self.end_abandoned_exchange(scheduler);
         if self.scenario().is_some() {
-            return self.calls.iter().cloned().map(Reply::Call).collect();
+            return self.calls.iter().cloned().chain(self.traffic.outcome()).map(Reply::Call).collect();
         }
         let is_wanted = scheduler.limits.is_proving && scheduler.schedule.deviations.is_empty();
-        self.callables.iter().filter(|_| is_wanted).cloned().map(Reply::Callable).collect()
+        let all = is_wanted.then(|| self.callables.iter().cloned().chain(self.traffic.callables(scheduler)));
+        all.into_iter().flatten().map(Reply::Callable).collect()
     }
 }

@@ -1,37 +1,36 @@
 //! Follows the HTTP requests of a test, and holds back those that a scenario races.
 //!
-//! A request that begins while another one is unanswered is not the test's own, but a handler's. The others are numbered. The first
+//! A request is the service's if a handler sends it, or if it goes to a server that the test does not use. The others are numbered. The first
 //! request of a race and all up to its last are *held*: they do not reach the server, and the test gets the responses that it has
 //! had in its default schedule. That lets the test go on to send the last one, with the tokens and ids of this execution. Then
 //! the race runs, and the test gets the response to that last request which is most like its usual one.
 //!
 //! The test goes on as far as its assertions allow. The responses that it gets from then on, and the rows that its own queries
-//! find, are its *later reads*.
+//! find, are its *later reads*. The outcome also has the requests of the service, and the message with which the test fails.
 
-use super::{Race, Stage};
-use crate::{
-    history::BODY,
-    kernel::Endpoint,
-    protocols::http::{self, Message},
-    scenario::{Call, Callable, Form, REQUESTS, Role, Status, Text, answer_kind},
-    scheduler::Scheduler,
-    wire::Switch,
+use super::{
+    Race, Stage,
+    exchange::{self, Exchange},
 };
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use crate::{
+    history::{BODY, Who},
+    http::{self, BODY_BYTES_MAX, Message},
+    kernel::Endpoint,
+    scenario::{Call, Callable, Part, REQUESTS, Source, Text},
+    scheduler::Scheduler,
+    wire::{Rule, Switch},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::SocketAddr,
+    ops::RangeInclusive,
+};
 
 /// A test that polls for a state which the race has ruled out is ended after this many later reads.
 const LATER_READS_MAX: u32 = 100;
 
-/// A request of the test, until it has its response.
-struct Exchange {
-    /// The client's and the server's end of the connection. A request through the tower layer has neither.
-    sockets: Option<(usize, usize)>,
-    is_held: bool,
-    request: Vec<u8>,
-    response: Vec<u8>,
-    /// The value of [`Body::work_of_others`] when the request began.
-    work_before: u64,
-}
+/// Begins what libtest prints of the `Err` of a test.
+const RETURNED_ERROR: &[u8] = b"Error: ";
 
 /// A request that waits for its race.
 #[derive(Clone)]
@@ -45,16 +44,59 @@ pub(crate) struct Held {
 pub(crate) struct Traffic {
     /// How many requests the test has begun.
     count: usize,
-    exchange: Option<Exchange>,
+    /// In the order in which they began.
+    exchanges: Vec<Exchange>,
+    /// The position of the one for whose response the test waits.
+    current: Option<usize>,
+    /// The servers to which the test's own function has connected. `None` stands for the tower layer.
+    servers: BTreeSet<Option<SocketAddr>>,
     held: BTreeMap<usize, Held>,
     /// The responses to the calls of the scenario, by slot.
     responses: BTreeMap<usize, Message>,
     later_reads: u32,
-    /// The bytes or the statement of the last later read, unless a write has followed.
-    last_read: Option<Vec<u8>>,
+    /// The other parts of the outcome, each with the number of exchanges before it.
+    notes: Vec<(usize, Call)>,
+    /// The task and the step of the first failure after the race, and its message.
+    failure: Option<((Who, u32), Vec<u8>)>,
 }
 
 impl Traffic {
+    fn current(&self) -> Option<&Exchange> {
+        self.exchanges.get(self.current?)
+    }
+
+    /// The position of the latest exchange on the connection of `socket`.
+    fn on_socket(&self, socket: usize) -> Option<usize> {
+        self.exchanges
+            .iter()
+            .rposition(|it| it.sockets.is_some_and(|(client, server)| socket == client || socket == server))
+    }
+
+    /// Whether only other tasks use this `server`, although the test's function sends its own requests.
+    fn is_foreign(&self, server: Option<SocketAddr>) -> bool {
+        let own = || self.exchanges.iter().filter(|it| it.index.is_some()).map(|it| it.server);
+        server.is_some()
+            && !self.servers.contains(&server)
+            && own().all(|it| it != server)
+            && own().any(|it| self.servers.contains(&it))
+    }
+
+    pub(super) fn callables(&self, scheduler: &Scheduler) -> impl Iterator<Item = Callable> {
+        self.exchanges.iter().filter(|it| it.index.is_some()).map(|it| it.callable(scheduler))
+    }
+
+    /// The outcome of a race beside the calls of its scenario, in the order in which it has happened.
+    pub(super) fn outcome(&self) -> impl Iterator<Item = Call> {
+        let mut calls = self.notes.clone();
+        calls.extend(self.exchanges.iter().enumerate().filter_map(|(at, it)| Some((at, it.call()?))));
+        calls.sort_by_key(|(at, _)| *at);
+        let failure = self
+            .failure
+            .as_ref()
+            .map(|(_, text)| Call::returned(Source::Failure, "", String::from_utf8_lossy(text).into_owned()));
+        calls.into_iter().map(|(_, call)| call).chain(failure)
+    }
+
     /// Returns the result of the call in `slot`, whose response has these `bytes`.
     pub(super) fn keep_response(&mut self, slot: usize, bytes: &[u8]) -> String {
         self.responses.extend(Message::response(bytes, b"").map(|response| (slot, response)));
@@ -82,101 +124,172 @@ impl Race {
         Some(calls().min()?..=calls().max()?)
     }
 
-    /// Returns the index of a new request and whether it is held, unless the request is not the test's own.
+    /// The running task connects to a `server`, or calls the tower layer.
+    pub(crate) fn connects(&mut self, scheduler: &Scheduler, server: Option<SocketAddr>) {
+        // Behind the layer, a handler runs within the test's function.
+        if scheduler.has(Switch::RaceRequests)
+            && scheduler.who() == (BODY, 0)
+            && self.traffic.current().is_none_or(|it| it.sockets.is_some())
+        {
+            self.traffic.servers.insert(server);
+        }
+    }
+
+    /// Whether the test sends the request of a `new` exchange, which begins with `bytes`.
+    fn is_own(&self, scheduler: &Scheduler, new: &Exchange, bytes: &[u8]) -> bool {
+        match self.traffic.current() {
+            _ if self.races_requests() && ![Stage::NotReached, Stage::Over].contains(&self.stage) => false,
+            open if !scheduler.follows(Rule::RequestSenders) => open.is_none(),
+            Some(open) => !open.is_held && open.is_left_for(scheduler, new, bytes),
+            None => !self.traffic.is_foreign(new.server),
+        }
+    }
+
+    /// A request begins with `bytes`. Returns its index and whether it is held, unless the request is not the test's own.
     pub(crate) fn begin_exchange(
         &mut self,
         scheduler: &Scheduler,
         sockets: Option<(usize, usize)>,
-        request: &[u8],
+        bytes: &[u8],
     ) -> Option<(usize, bool)> {
-        if !scheduler.has(Switch::RaceRequests)
-            || self.races_requests() && ![Stage::NotReached, Stage::Over].contains(&self.stage)
-        {
+        if !scheduler.has(Switch::RaceRequests) {
             return None;
         }
         self.end_abandoned_exchange(scheduler);
+        let mut new = Exchange::new(scheduler, sockets);
+        if !self.is_own(scheduler, &new, bytes) {
+            new.source = self.has_begun_requests().then_some(Source::Outgoing);
+            self.traffic.exchanges.extend(sockets.map(|_| new));
+            return None;
+        }
+        self.end_exchange(scheduler, &[]);
+        // The bytes on a socket count once the kernel has taken them.
+        if sockets.is_none() {
+            self.connects(scheduler, None);
+            new.request.extend(bytes);
+        }
         let index = self.traffic.count;
         let is_held = self.held_requests().is_some_and(|held| held.contains(&index));
-        let traffic = Some(&mut self.traffic).filter(|traffic| traffic.exchange.is_none())?;
-        let (request, work_before) = (request.to_vec(), scheduler.body.work_of_others);
-        traffic.exchange = Some(Exchange { sockets, is_held, request, response: Vec::new(), work_before });
-        traffic.count += 1;
+        (new.index, new.is_held) = (Some(index), is_held);
+        (self.traffic.count, self.traffic.current) = (index + 1, Some(self.traffic.exchanges.len()));
+        self.traffic.exchanges.push(new);
         Some((index, is_held))
+    }
+
+    /// Whether a race of requests is under way or over.
+    fn has_begun_requests(&self) -> bool {
+        self.stage > Stage::NotReached && self.races_requests()
     }
 
     /// Ends an exchange whose connection has ended, or whose response is a stream that the test has stopped waiting for.
     pub(super) fn end_abandoned_exchange(&mut self, scheduler: &Scheduler) {
-        let Some(Exchange { sockets: Some((client, _)), request, response, .. }) = &self.traffic.exchange else {
+        let Some(exchange @ &Exchange { sockets: Some((client, _)), is_held: false, .. }) = self.traffic.current()
+        else {
             return;
         };
-        let has_ended = scheduler.kernel.is_closed(*client) || scheduler.kernel.has_heard_the_end(*client);
-        if has_ended || Message::response(response, request).is_some() {
+        if scheduler.kernel.is_closed(client)
+            || scheduler.kernel.has_heard_the_end(client)
+            || exchange.response().is_some()
+        {
             self.end_exchange(scheduler, &[]);
         }
     }
 
-    /// A request that was not held has got the `last` bytes of its response.
+    /// The test stops waiting for a request that was not held, after these `last` bytes of its response.
     pub(crate) fn end_exchange(&mut self, scheduler: &Scheduler, last: &[u8]) {
-        let Some(Exchange { request: bytes, response, sockets, work_before, .. }) = self.traffic.exchange.take() else {
-            return;
-        };
-        // A mock from a dependency neither runs the workspace's code nor uses a real server.
-        let is_served = sockets.is_none() || scheduler.body.work_of_others != work_before;
-        let (request, response) = (Message::request(&bytes), Message::response(&[&response, last].concat(), &bytes));
-        let name = request.as_ref().map_or_else(String::new, Message::name);
-        if self.scenario().is_some() {
-            let key = request.is_some_and(|it| !it.is_writing()).then_some(bytes);
-            if is_served {
-                self.note_later_read(name, key, http::result(response.as_ref()));
-            }
-            return;
+        let is_later = self.has_begun_requests();
+        let Some(exchange) = self.traffic.current.take().map(|at| &mut self.traffic.exchanges[at]) else { return };
+        exchange.response.extend(last);
+        exchange.is_served = !exchange.is_mocked(scheduler) && exchange.response().is_some();
+        if is_later && !exchange.is_mocked(scheduler) {
+            exchange.source = Some(Source::Request);
+            self.traffic.later_reads += 1;
         }
-        let role = match request.filter(Message::is_writing) {
-            None => Role::Read,
-            Some(it) if it.is_complete && !it.is_interactive() && is_served && response.is_some() => Role::Call,
-            Some(_) => Role::Unraced,
-        };
-        self.callables.push(Callable {
-            race: REQUESTS,
-            form: Form::Requests,
-            role,
-            caller: 0,
-            name: Text(name),
-            source: Text::of_bytes(&bytes),
-            response: Text::of_bytes(&response.map_or_else(Vec::new, |it| it.to_bytes())),
-        });
     }
 
-    /// Of several reads in a row with the same `key`, only the last counts, because the test may be polling.
-    pub(crate) fn note_later_read(&mut self, name: String, key: Option<Vec<u8>>, result: String) {
+    /// The exchange at this position, whose response is about to grow. If it is older than the race, the race may have caused that.
+    fn answered(&mut self, position: usize) -> &mut Exchange {
+        let first_held = self.held_requests().filter(|_| self.has_begun_requests()).map(|held| *held.start());
+        let exchange = &mut self.traffic.exchanges[position];
+        if exchange.index.zip(first_held).is_some_and(|(index, first)| index < first) {
+            exchange.source = Some(Source::Input);
+        }
+        exchange
+    }
+
+    /// A `part` of the test's exchange with this `index` passes the tower layer.
+    pub(crate) fn passes_layer(&mut self, scheduler: &Scheduler, index: usize, part: Part, bytes: &[u8]) {
+        let Some(at) = self.traffic.exchanges.iter().rposition(|it| it.index == Some(index)) else { return };
+        match part {
+            Part::RequestBody => self.traffic.exchanges[at].streamed[0].extend(bytes),
+            Part::Response if self.traffic.current == Some(at) => self.end_exchange(scheduler, bytes),
+            Part::Response => self.answered(at).response.extend(bytes),
+            Part::ResponseBody => self.answered(at).streamed[1].extend(bytes),
+        }
+    }
+
+    /// After the race, a query of the test has found these `rows`. `digest` is a hash of the query with its values.
+    pub(crate) fn note_rows(&mut self, query: &str, digest: u64, rows: String) {
+        let call = Call { request: Text(digest.to_string()), ..Call::returned(Source::Query, query, rows) };
+        self.traffic.notes.push((self.traffic.exchanges.len(), call));
+        self.traffic.later_reads += 1;
+    }
+
+    /// The program writes `bytes` to its standard error. std prints a long message in pieces, with no step between them.
+    pub(crate) fn prints_error(&mut self, scheduler: &Scheduler, bytes: &[u8]) {
         if self.stage != Stage::Over || !self.races_requests() {
             return;
         }
-        let traffic = &mut self.traffic;
-        traffic.later_reads += 1;
-        if key.is_some() && traffic.last_read == key {
-            self.calls.pop();
+        let (writer, failure) = ((scheduler.who(), scheduler.steps), &mut self.traffic.failure);
+        match failure {
+            Some((first, text)) if *first == writer && text.len() < BODY_BYTES_MAX => text.extend(bytes),
+            Some((_, text)) if !text.starts_with(RETURNED_ERROR) => {}
+            _ if bytes.starts_with(RETURNED_ERROR) || String::from_utf8_lossy(bytes).contains(" panicked at ") => {
+                *failure = Some((writer, bytes.to_vec()));
+            }
+            _ => {}
         }
-        traffic.last_read = key;
-        self.calls.push(Call { name: Text(name), status: Status::Returned, began: 0, ended: 0, result: Text(result) });
     }
 
     /// Whether the rows that a query of this task finds are a later read.
     pub(crate) fn reads_later(&self, task: (usize, u64)) -> bool {
-        task == (BODY, 0) && self.stage == Stage::Over && self.races_requests() && self.traffic.exchange.is_none()
+        task == (BODY, 0) && self.stage == Stage::Over && self.races_requests() && self.traffic.current.is_none()
     }
 
     pub(crate) fn has_enough_later_reads(&self) -> bool {
         self.traffic.later_reads >= LATER_READS_MAX
     }
 
+    /// Both ends of the connection of `socket`, if `bytes` begin a request there and are no part of a body.
+    fn begins_request(&self, scheduler: &Scheduler, socket: usize, bytes: &[u8]) -> Option<(usize, usize)> {
+        let sockets = (socket, scheduler.kernel.other_end(socket).filter(|_| http::begins_request(bytes))?);
+        let last = self.traffic.on_socket(socket).map(|at| &self.traffic.exchanges[at]);
+        last.is_none_or(|it| it.sockets == Some(sockets) && it.request().is_some_and(|it| it.is_complete))
+            .then_some(sockets)
+    }
+
+    /// The kernel has taken `bytes` for a server outside the test's process.
+    pub(crate) fn sent_outside(&mut self, scheduler: &Scheduler, socket: usize, bytes: &[u8]) {
+        if !self.has_begun_requests() {
+            return;
+        }
+        if let sockets @ Some(_) = self.begins_request(scheduler, socket, bytes) {
+            let mut new = Exchange::new(scheduler, sockets);
+            new.source = self.traffic.current.map(|_| Source::Outgoing);
+            self.traffic.exchanges.push(new);
+        }
+        self.after_sending(scheduler, socket, bytes);
+    }
+
     /// The program is about to send `bytes` to a socket of its own.
     pub(crate) fn before_sending(&mut self, scheduler: &mut Scheduler, socket: usize, bytes: &[u8]) -> Sent {
-        if let Some(server) = scheduler.kernel.other_end(socket).filter(|_| http::begins_request(bytes)) {
-            self.begin_exchange(scheduler, Some((socket, server)), &[]);
+        if let sockets @ Some(_) = self.begins_request(scheduler, socket, bytes) {
+            self.begin_exchange(scheduler, sockets, bytes);
         }
         let is_held = |it: &&mut Exchange| it.is_held && it.sockets.is_some_and(|(client, _)| client == socket);
-        let Some(exchange) = self.traffic.exchange.as_mut().filter(is_held) else { return Sent::PassOn };
+        let Some(exchange) = self.traffic.current.map(|at| &mut self.traffic.exchanges[at]).filter(is_held) else {
+            return Sent::PassOn;
+        };
         exchange.request.extend(bytes);
         if !Message::request(&exchange.request).is_some_and(|request| request.is_complete) {
             return Sent::Held;
@@ -192,60 +305,68 @@ impl Race {
 
     /// The kernel has taken `bytes` that were passed on.
     pub(crate) fn after_sending(&mut self, scheduler: &Scheduler, socket: usize, bytes: &[u8]) {
-        let Some(exchange) = self.traffic.exchange.as_mut().filter(|it| !it.is_held) else { return };
-        match exchange.sockets {
-            Some((client, _)) if client == socket => exchange.request.extend(bytes),
-            Some((_, server)) if server == socket => {
-                exchange.response.extend(bytes);
-                if Message::response(&exchange.response, &exchange.request).is_some_and(|it| it.is_complete) {
-                    self.end_exchange(scheduler, &[]);
-                }
-            }
-            _ => {}
+        let Some(at) = self.traffic.on_socket(socket) else { return };
+        if self.traffic.exchanges[at].sockets.is_some_and(|(client, _)| client == socket) {
+            return self.traffic.exchanges[at].request.extend(bytes);
+        }
+        self.answered(at).response.extend(bytes);
+        let current = self.traffic.current().filter(|it| self.traffic.current == Some(at) && !it.is_held);
+        if current.and_then(Exchange::response).is_some_and(|it| it.is_complete) {
+            self.end_exchange(scheduler, &[]);
         }
     }
 
     /// The present request is complete. If it is the last one of the race, begins the scenario and returns its number of callers.
     pub(crate) fn hold_request(&mut self, scheduler: &mut Scheduler) -> usize {
-        let Traffic { count, exchange: Some(exchange), held, .. } = &mut self.traffic else { return 0 };
+        let Some(exchange) = self.traffic.current() else { return 0 };
         let client = exchange.sockets.map(|(client, _)| &scheduler.kernel.sockets[client]);
-        let (index, route) = (*count - 1, client.and_then(|client| Some((client.host, client.peer?))));
-        held.insert(index, Held { bytes: exchange.request.clone(), route });
-        let name = |(index, it): (&usize, &Held)| Some((*index, Text(Message::request(&it.bytes)?.name())));
-        let names: BTreeMap<usize, Text> = held.iter().filter_map(name).collect();
+        let (index, route) = (self.traffic.count - 1, client.and_then(|client| Some((client.host, client.peer?))));
+        let whole = exchange.request().filter(|_| client.is_none());
+        let bytes = whole.map_or_else(|| exchange.request.clone(), |it| it.to_bytes());
+        self.traffic.held.insert(index, Held { bytes, route });
         if self.held_requests().is_none_or(|held| index < *held.end()) {
             return 0;
         }
-        self.begin_scenario(scheduler, |call| names.get(&call).cloned().unwrap_or_default())
+        let callers = self.begin_scenario(scheduler, |_| Text::default());
+        for slot in 0..self.calls.len() {
+            let request = self.traffic.held.get(&self.slot(slot).1).and_then(|it| Message::request(&it.bytes));
+            let call = &mut self.calls[slot];
+            (call.source, call.name) = (Source::Request, exchange::name(scheduler, request.as_ref()));
+            call.request = request.map(|it| it.to_text()).unwrap_or_default();
+        }
+        callers
     }
 
     pub(crate) fn held_request(&self, index: usize) -> Option<Held> {
         self.traffic.held.get(&index).cloned()
     }
 
-    /// The response that the test gets for the request that was held last.
-    pub(crate) fn held_response(&self, scheduler: &Scheduler) -> Vec<u8> {
+    /// The response that the test gets for the request that was held last, with its slot unless it is the usual one.
+    fn chosen_response(&self, scheduler: &Scheduler) -> (Option<usize>, Vec<u8>) {
         let (index, first) = (self.traffic.count - 1, self.held_requests().map_or(0, |held| *held.start()));
         let usual = scheduler.schedule.usual_responses.get(index - first).map_or_else(Vec::new, Text::to_bytes);
-        let expected = http::result(Message::response(&usual, b"").as_ref());
-        let likeness = |slot: usize| {
-            let result = &self.calls[slot].result.0;
-            let is_alike = self.slot(slot).1 == index && answer_kind(result) == answer_kind(&expected);
-            is_alike.then(|| result.lines().filter(|line| expected.lines().any(|it| it == *line)).count())
-        };
-        let alike = self.traffic.responses.iter().rev().filter_map(|(slot, it)| Some((likeness(*slot)?, it)));
-        alike.max_by_key(|(likeness, _)| *likeness).map_or(usual, |(_, response)| response.to_bytes())
+        let expected = Message::response(&usual, b"");
+        let own = self.traffic.responses.iter().rev().filter(|(slot, _)| self.slot(**slot).1 == index);
+        let alike = own.filter_map(|(slot, it)| Some((it.likeness(expected.as_ref()?)?, *slot, it)));
+        alike.max_by_key(|(likeness, ..)| *likeness).map_or((None, usual), |(_, slot, it)| (Some(slot), it.to_bytes()))
+    }
+
+    pub(crate) fn held_response(&self, scheduler: &Scheduler) -> Vec<u8> {
+        self.chosen_response(scheduler).1
     }
 
     /// Ends the exchange of the request that was held last. A client on a socket gets its response from the server's end.
     pub(crate) fn answer_held_request(&mut self, scheduler: &mut Scheduler) {
-        let response = self.held_response(scheduler);
-        let Some(Exchange { sockets: Some((_, server)), request, .. }) = self.traffic.exchange.take() else {
+        let (slot, response) = self.chosen_response(scheduler);
+        let Traffic { notes, exchanges, current, .. } = &mut self.traffic;
+        notes.extend(slot.map(|slot| (exchanges.len(), Call::returned(Source::Input, "", slot.to_string()))));
+        let Some(exchange @ &Exchange { sockets: Some((_, server)), .. }) = current.take().map(|at| &exchanges[at])
+        else {
             return;
         };
-        let messages = [Message::request(&request), Message::response(&response, b"")];
+        let messages = [exchange.request(), Message::response(&response, b"")];
         // The client may have gone, and then needs neither.
-        _ = scheduler.kernel_now().send_bytes(server, &response, 0);
+        _ = scheduler.kernel_now().send_all(server, &response);
         if messages.iter().flatten().any(Message::closes) {
             _ = scheduler.kernel.shutdown(server, libc::SHUT_WR);
         }

@@ -19,7 +19,7 @@ use crate::{
         table::Table,
     },
     kernel::Endpoint,
-    protocols::statements::{Data, Reader, Statement},
+    protocols::statements::{Data, Reader, Relations, Statement},
     scheduler::Scheduler,
     wire::{
         Addresses, Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, Rule, ServerExchange, Site, Switch, delay, mix,
@@ -138,6 +138,7 @@ pub(crate) struct Servers {
     served_at: u32,
     /// By the stack of the sender and the mishap, how many choices have been offered.
     offered: Table<(u64, u8), u32>,
+    relations: Relations,
     /// What the servers and child processes have cost, in steps.
     work: u64,
     pub(crate) senders: Senders,
@@ -354,6 +355,7 @@ impl Servers {
         it.has_unanswered_request |= !bytes.is_empty();
         for statement in &statements {
             self.data.note_statement(&it.reader, statement);
+            self.relations.add(&statement.relations);
         }
         let delivery = Delivery { connection, bytes, shuts: it.is_shut, closes: it.is_closed, request, statements };
         (self.served, self.served_at) = (self.served + 1, scheduler.steps);
@@ -422,11 +424,10 @@ impl Servers {
 
     /// The rows that the test's own query finds after a race of its requests are part of the outcome.
     fn note_rows(&mut self, race: &mut Race, connection: usize, statements: &[Statement]) {
-        let is_query = |it: &&Statement| it.text.get(..6).is_some_and(|word| word.eq_ignore_ascii_case("select"));
         if let Some(rows) = self.connections[connection].reader.take_rows()
-            && let Some(Statement { text, .. }) = statements.last().filter(is_query)
+            && let Some(Statement { text, digest, .. }) = statements.last()
         {
-            race.note_later_read(text.clone(), Some(text.clone().into_bytes()), rows);
+            race.note_rows(text, *digest, rows);
         }
     }
 
@@ -439,6 +440,9 @@ impl Servers {
         let lines: Vec<u32> = senders.iter().map(|sender| sender.site.own).filter(|line| *line != 0).collect();
         let mut data = Data::default();
         statements.iter().filter(|_| !lines.is_empty()).for_each(|statement| data.add(&statement.data));
+        if self.connections[*connection].reader.postgres().is_some() && self.relations.may_have_view(&data) {
+            data = Data::Any;
+        }
         scheduler.history.overlaps.sending_lines.extend(lines);
         let (stack, choices) = (senders[senders.len() - 1].stack, choices.iter().map(|(_, step)| *step).collect());
         self.connections[*connection].node =

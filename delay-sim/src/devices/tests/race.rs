@@ -67,7 +67,7 @@ fn only_answered_writes_of_the_test_itself_can_race() {
     let (scheduler, Devices { mut race, .. }) = start("rr race-requests", &[]);
     for (request, response) in [(POST, OK), (GET, OK), (POST, &[])] {
         race.begin_exchange(&scheduler, None, request).unwrap();
-        assert_eq!(race.begin_exchange(&scheduler, None, POST), None, "this request is a handler's");
+        assert_eq!(race.begin_exchange(&scheduler, None, request), None, "this request is a handler's");
         race.end_exchange(&scheduler, response);
     }
     let role = |reply| if let Reply::Callable(callable) = reply { Some(callable.role) } else { None };

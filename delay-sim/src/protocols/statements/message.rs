@@ -44,12 +44,35 @@ impl Data {
     }
 }
 
+/// What statements have shown about the names that they use, by the hashes of those names.
+#[derive(Clone, Default)]
+pub(crate) struct Relations {
+    /// The names that were created as tables, or written to.
+    pub(super) tables: BTreeSet<u64>,
+    pub(super) views: BTreeSet<u64>,
+}
+
+impl Relations {
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.tables.extend(&other.tables);
+        self.views.extend(&other.views);
+    }
+
+    /// Whether `data` has a name that may be a view, and so may stand for any table.
+    pub(crate) fn may_have_view(&self, data: &Data) -> bool {
+        matches!(data, Data::Named(names) if !names.is_subset(&self.tables) || !names.is_disjoint(&self.views))
+    }
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct Statement {
     /// For reports and traces. It holds no values.
     pub(crate) text: String,
     /// Hashes of its tables or of its first key. Unlike `data`, this may leave something out.
     pub(crate) topics: Vec<u32>,
+    /// A hash of the statement with its values.
+    pub(crate) digest: u64,
+    pub(crate) relations: Relations,
     /// For reports: it is known to change nothing.
     pub(crate) only_reads: bool,
     pub(crate) data: Data,

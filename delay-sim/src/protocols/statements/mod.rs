@@ -11,7 +11,7 @@ mod tokens;
 
 use crate::wire::{Database, ServerExchange};
 use message::Malformed;
-pub(crate) use message::{Data, Statement};
+pub(crate) use message::{Data, Relations, Statement};
 
 /// Stands for a request in a protocol that is not known.
 const UNKNOWN: &str = "sends a request";
@@ -84,13 +84,18 @@ impl Reader {
     pub(crate) fn keep_rows(&mut self, are_wanted: bool) {
         if let Some(Protocol::Postgres(session)) = &mut self.protocol {
             session.rows = are_wanted.then(Vec::new);
+            session.has_selected = false;
         }
     }
 
-    /// Those rows as a list of tuples, if the answer is complete.
+    /// Those rows as a list of tuples, if the answer is complete and is that of a query.
     pub(crate) fn take_rows(&mut self) -> Option<String> {
         let Some(Protocol::Postgres(session)) = &mut self.protocol else { return None };
-        session.rows.take().filter(|_| session.is_ready()).map(|rows| format!("[{}]", rows.join(", ")))
+        session
+            .rows
+            .take()
+            .filter(|rows| session.is_ready() && (session.has_selected || !rows.is_empty()))
+            .map(|rows| format!("[{}]", rows.join(", ")))
     }
 
     pub(crate) fn server_name(&self) -> &'static str {
@@ -143,6 +148,34 @@ mod tests {
         for size in [1, 7, bytes.len()] {
             let requests: Vec<&[u8]> = bytes.chunks(size).collect();
             assert_eq!(statements(&requests), ["BEGIN", "UPDATE t SET n = $1 WHERE name = ?"]);
+        }
+    }
+
+    #[test]
+    fn a_query_after_a_copy_has_its_rows_and_a_digest_of_its_values() {
+        let execute = |sql: &str, value: &str| {
+            let [parse, bind] = [format!("\0{sql}\0"), format!("\0\0{value}")].map(String::into_bytes);
+            [message("P", &parse), message("B", &bind), message("E", b"\0"), message("S", b"")].concat()
+        };
+        for (copy, end) in
+            [(execute("COPY t FROM STDIN", ""), message("S", b"")), (message("Q", b"COPY t FROM STDIN\0"), Vec::new())]
+        {
+            let (mut reader, ready) = (Reader::default(), message("Z", b"I"));
+            reader.read_request(
+                &[message("", b"\0\x03\0\0\0"), copy, message("d", b"1"), message("c", b""), end].concat(),
+            );
+            reader.read_answer(&ready);
+            assert!(!reader.postgres().unwrap().is_ready());
+            reader.read_answer(&ready);
+            assert!(reader.postgres().unwrap().is_ready());
+            let [a, b, c] = ["a", "a", "b"].map(|value| {
+                reader.keep_rows(true);
+                let digest = reader.read_request(&execute("WITH u AS (SELECT $1) TABLE u", value))[0].digest;
+                reader.read_answer(&[message("C", b"SELECT 0\0"), ready.clone()].concat());
+                assert_eq!(reader.take_rows().unwrap(), "[]");
+                digest
+            });
+            assert!(a == b && b != c);
         }
     }
 

@@ -5,7 +5,7 @@ use super::{
     sql::{self, Effect, Sql},
 };
 use crate::{
-    protocols::http::readable,
+    http::readable,
     wire::{Database, mix_bytes},
 };
 use std::{collections::BTreeMap, mem};
@@ -47,6 +47,10 @@ pub(crate) struct Session {
     pub(super) changed_databases: Vec<Database>,
     /// The rows of the present answer, if they are wanted.
     pub(super) rows: Option<Vec<String>>,
+    /// That answer has ended a query, which may have found no rows.
+    pub(super) has_selected: bool,
+    /// How many `Sync` messages have followed the latest statement, unless that was a simple query.
+    syncs_since_execute: Option<u32>,
 }
 
 fn length_at_start(bytes: &[u8]) -> Option<usize> {
@@ -62,6 +66,8 @@ fn row(body: &[u8]) -> String {
             Some(bytes) if bytes.len() <= 8 && bytes.first().is_some_and(|byte| *byte < b' ') => {
                 bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)).to_string()
             }
+            // `jsonb` begins with the number of its version.
+            Some([1, json @ ..] | json) if json.starts_with(b"{\"") => readable(json),
             Some(bytes) => format!("{:?}", readable(bytes)),
         });
     }
@@ -86,13 +92,26 @@ impl Session {
             [] if !body.starts_with(&SPECIAL_REQUEST) => return Err(Malformed),
             b"Q" => executed = Some(sql::read(first)),
             b"P" => drop(self.prepared.insert(first.to_vec(), sql::read(second))),
-            b"B" => drop(self.portals.insert(first.to_vec(), self.prepared.get(second).cloned().unwrap_or_default())),
+            b"B" => {
+                let mut sql = self.prepared.get(second).cloned().unwrap_or_default();
+                sql.statement.digest =
+                    mix_bytes(sql.statement.digest, body.get(first.len() + second.len() + 2..).unwrap_or_default());
+                self.portals.insert(first.to_vec(), sql);
+            }
             b"E" => executed = self.portals.get(first).cloned(),
             _ => {}
         }
         let syncs = matches!(tag, b"Q" | b"S");
         self.unanswered += u32::from(syncs);
         self.has_unsynced_messages = !syncs && !matches!(tag, [] | b"p");
+        match (tag, &mut self.syncs_since_execute) {
+            (b"Q" | b"E", syncs) => *syncs = (tag == b"E").then_some(0),
+            (b"S", Some(syncs)) => *syncs += 1,
+            // These end a `COPY FROM STDIN`, during which the server has ignored each `Sync`.
+            (b"c" | b"f", Some(syncs)) => self.unanswered = self.unanswered.saturating_sub(mem::take(syncs)),
+            (b"c" | b"f", None) => self.has_unsynced_messages = false,
+            _ => {}
+        }
         let statement = executed.filter(|sql| !sql.statement.text.is_empty()).map(|sql| self.execute(sql));
         Ok(Some((tag.len() + length, statement)))
     }
@@ -137,6 +156,9 @@ impl Session {
         {
             match (tag, body) {
                 (b'D', _) if let Some(rows) = &mut self.rows => rows.push(row(body)),
+                (b'd', _) if let Some(rows) = &mut self.rows => rows.push(format!("({})", readable(body))),
+                (b'C', _) if body.starts_with(b"SELECT ") => self.has_selected = true,
+                (b'H', _) => self.has_selected = true,
                 (b'K', _) => self.key = body.to_vec(),
                 (b'C', b"CREATE DATABASE\0" | b"DROP DATABASE\0") => {
                     self.changed_databases.extend(self.pending_database.take());

@@ -73,6 +73,13 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Option<Message>, Malformed> {
         time_limit(&name, arguments).is_some_and(|it| it.iter().any(|digit| matches!(digit, b'1'..=b'9')));
     let key = arguments.first().filter(|_| !data.topics().is_empty());
     let only_reads = READING_COMMANDS.split(' ').any(|command| command == name);
-    let statement = Statement { text: name, topics: Data::named(key).topics(), only_reads, data, has_time_limit };
+    let statement = Statement {
+        text: name,
+        topics: Data::named(key).topics(),
+        only_reads,
+        data,
+        has_time_limit,
+        ..Statement::default()
+    };
     Ok(Some((bytes.len() - rest.len(), Some(statement))))
 }

@@ -1,7 +1,7 @@
 //! Reads SQL: its text on one line without values and comments, the tables that it uses, and what it does to its session.
 
 use super::{
-    message::{Data, Statement},
+    message::{Data, Relations, Statement},
     tokens::{Token, tokens},
 };
 use crate::wire::mix_bytes;
@@ -15,6 +15,13 @@ const RANDOM_DIGITS_MIN: usize = 12;
 /// The commands that use no data of their own.
 const SESSION_COMMANDS: &str =
     "BEGIN START COMMIT END ROLLBACK ABORT SAVEPOINT RELEASE SET RESET SHOW DEALLOCATE DISCARD";
+
+/// The keywords, types and built-in functions before a bracket. Any other name there may be a stored function.
+const BUILT_IN: &str = "ALL AND ANY ARRAY AS BETWEEN BY CASE CAST CONFLICT DISTINCT ELSE EXCEPT EXISTS FILTER FROM GROUP HAVING IN \
+    INTERSECT JOIN LATERAL LIKE LIMIT MATERIALIZED NOT OFFSET ON OR OVER RETURNING ROW SELECT SET THEN UNION USING VALUES WHEN WHERE \
+    abs array_agg avg bool_and bool_or ceil char clock_timestamp coalesce concat count date_trunc decimal extract floor gen_random_uuid \
+    greatest json_agg json_build_object jsonb_agg jsonb_build_object jsonb_set least length lower make_interval max md5 min now nullif \
+    numeric random rank replace round row_number string_agg substring sum to_char to_json to_jsonb to_timestamp trim unnest upper varchar";
 
 /// What a statement does beside using tables.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,11 +46,12 @@ pub(crate) struct Sql {
 pub(crate) fn read(sql: &[u8]) -> Sql {
     let sql = String::from_utf8_lossy(sql);
     let (mut tokens, mut data, mut effects) = (tokens(&sql), Data::default(), Vec::new());
-    let (mut topics, mut only_reads) = (Vec::new(), true);
+    let (mut topics, mut only_reads, mut relations) = (Vec::new(), true, Relations::default());
     for command in tokens.split_mut(|token| *token == Token::Punctuation(';')) {
         let words: Vec<Token<'_>> = command.iter().copied().filter(|token| *token != Token::Space).collect();
         let used = data_of(&words);
-        data.add(&used);
+        data.add(if calls_stored_function(&words) { &Data::Any } else { &used });
+        relations.add(&relations_of(&words));
         topics.extend(used.topics().into_iter().chain(facility_of(&words).topics()));
         only_reads &= used != Data::Any && words.first().is_none_or(|first| first.is("SELECT"));
         only_reads &= !words.iter().any(|word| word.is("FOR"));
@@ -51,7 +59,18 @@ pub(crate) fn read(sql: &[u8]) -> Sql {
         hide_setting(command);
     }
     let has_time_limit = tokens.iter().any(|token| token.is("pg_sleep pg_sleep_for pg_sleep_until"));
-    Sql { statement: Statement { text: one_line(&tokens), topics, only_reads, data, has_time_limit }, effects }
+    Sql {
+        statement: Statement {
+            text: one_line(&tokens),
+            topics,
+            digest: mix_bytes(0, &*sql),
+            relations,
+            only_reads,
+            data,
+            has_time_limit,
+        },
+        effects,
+    }
 }
 
 /// The text of a message. If it is too long, its commands share the columns, so that a last one such as `NOTIFY` still shows.
@@ -116,6 +135,45 @@ fn effect_of(words: &[Token<'_>]) -> Option<Effect> {
         _ if first.is("COMMIT END ROLLBACK ABORT") => Some(Effect::EndsTransaction),
         _ if first.is("LISTEN") => Some(Effect::Listens),
         _ => rest.iter().any(|word| word.is("statement_timeout lock_timeout")).then_some(Effect::SetsTimeout),
+    }
+}
+
+/// Each name of a command without its schema, with the word before it and the token after it.
+fn names<'a>(words: &[Token<'a>]) -> Vec<(Token<'a>, &'a str, Option<Token<'a>>)> {
+    let (mut before, mut names) = (Token::Space, Vec::new());
+    for (at, token) in words.iter().enumerate() {
+        let after = words.get(at + 1).copied();
+        if ![Some(*token), after].contains(&Some(Token::Punctuation('.'))) && !token.is("ONLY IF NOT EXISTS") {
+            if let Token::Word(word) = token {
+                names.push((before, *word, after));
+            }
+            before = *token;
+        }
+    }
+    names
+}
+
+fn calls_stored_function(words: &[Token<'_>]) -> bool {
+    let is_call = |(before, word, after): (Token<'_>, &str, _)| {
+        after == Some(Token::Punctuation('('))
+            && !before.is("INTO AS WITH RECURSIVE")
+            && !Token::Word(word).is(BUILT_IN)
+    };
+    words.first().is_some_and(|first| first.is("SELECT WITH INSERT UPDATE DELETE MERGE"))
+        && names(words).into_iter().any(is_call)
+}
+
+fn relations_of(words: &[Token<'_>]) -> Relations {
+    let after = |keywords| {
+        let first = names(words).into_iter().find(|(before, ..)| before.is(keywords));
+        first.map(|(_, word, _)| mix_bytes(0, name(word).to_lowercase())).into_iter().collect()
+    };
+    match words.first() {
+        Some(first) if first.is("CREATE") => Relations { tables: after("TABLE"), views: after("VIEW") },
+        Some(first) if first.is("INSERT UPDATE DELETE") => {
+            Relations { tables: after("INTO UPDATE FROM"), ..Relations::default() }
+        }
+        _ => Relations::default(),
     }
 }
 
@@ -227,12 +285,24 @@ mod tests {
     }
 
     #[test]
+    fn a_name_may_be_a_view_unless_it_is_known_as_a_table() {
+        let sql = b"CREATE TABLE IF NOT EXISTS s.t (a int); CREATE VIEW v AS TABLE t; DELETE FROM u; UPDATE v SET a = 1; SELECT FROM w";
+        let known = read(sql).statement.relations;
+        assert_eq!(
+            ["t", "u", "v", "w"].map(|name| known.may_have_view(&Data::named([name]))),
+            [false, false, true, true]
+        );
+    }
+
+    #[test]
     fn a_statement_uses_all_its_tables_or_else_anything() {
         for (sql, tables) in [
             ("SELECT a, b FROM public.T x, \"U\" JOIN v ON x.a = v.a WHERE c IN (1, d) FOR UPDATE", Some("t u v")),
             ("INSERT INTO t(a, b) SELECT * FROM ONLY u ON CONFLICT DO UPDATE SET a = 1, b = 2", Some("t u")),
             ("DELETE FROM t USING u, (SELECT 1 FROM v) w, x; TRUNCATE TABLE y, z", Some("t u v x y z")),
             ("BEGIN; SET LOCAL x = 1", Some("")),
+            ("SELECT count(*), lower(a) FROM t WHERE NOT EXISTS (SELECT 1)", Some("t")),
+            ("SELECT app.take_seat(id) FROM t", None),
             ("SELECT next_job($1)", None),
             ("SELECT * FROM next_job($1)", None),
             ("SELECT pg_advisory_lock(id) FROM t", None),

@@ -14,8 +14,6 @@ use std::ops::Range;
 const RESULT_CHARACTERS_MAX: usize = 56;
 const CONTEXT_CHARACTERS: usize = 16;
 
-const MAIN_LINES: [&str; 3] = ["location: ", "grpc-status: ", "body: "];
-
 /// The events of the racing calls, if the execution has a scenario. Where an observation has failed, its events count too.
 pub(super) fn racing_events(execution: &Execution) -> &[Event] {
     let steps = execution.facts.get(&Fact::Raced).and_then(|text| text.split_once(' '));
@@ -52,18 +50,6 @@ pub(crate) fn calls_in_title(title: &str) -> Vec<&str> {
     names.into_iter().flat_map(|names| names.split(" and ")).flat_map(|names| names.split(", ")).collect()
 }
 
-/// The status of a response, with its location and body. Other headers are shown only if nothing else differs from the `other` result.
-fn shown(result: &str, other: &str) -> String {
-    let is_main = |(index, line): &(usize, &str)| *index == 0 || MAIN_LINES.iter().any(|start| line.starts_with(start));
-    let main_lines =
-        |result: &str| result.lines().enumerate().filter(is_main).map(|it| it.1.to_owned()).collect::<Vec<_>>();
-    let is_alike = main_lines(result) == main_lines(other);
-    let tells = |it: &(usize, &str)| is_main(it) || is_alike && other.lines().all(|line| line != it.1);
-    let lines: Vec<&str> =
-        result.lines().enumerate().filter(tells).map(|(_, line)| line.trim_start_matches("body: ")).collect();
-    lines.join(" ")
-}
-
 /// The part of `text` in `range`, with dots for what is left out. The middle of a long part is left out too.
 fn excerpt(text: &[char], range: Range<usize>) -> String {
     let (dots, half) = (|is_cut| if is_cut { ".." } else { "" }, RESULT_CHARACTERS_MAX / 2);
@@ -80,7 +66,7 @@ fn excerpt(text: &[char], range: Range<usize>) -> String {
 
 /// The two results of a row.
 fn results(Row { raced, serial, .. }: &Row) -> [String; 2] {
-    let [a, b] = [shown(raced, serial), shown(serial, raced)].map(|text| text.chars().collect::<Vec<_>>());
+    let [a, b] = [raced, serial].map(|text| text.chars().collect::<Vec<_>>());
     let prefix = a.iter().zip(&b).take_while(|(a, b)| a == b).count();
     let suffix = a[prefix..].iter().rev().zip(b[prefix..].iter().rev()).take_while(|(a, b)| a == b).count();
     [&a, &b].map(|text| match text.len() {
@@ -131,7 +117,7 @@ mod tests {
     #[test]
     fn a_long_result_shows_both_ends_of_what_differs() {
         let response = |signature: &str, message| {
-            format!("303\nset-cookie.flash: {}{message}; HttpOnly; SameSite=Lax\nvary: origin", signature.repeat(60))
+            format!("303 set-cookie.flash: {}{message}; HttpOnly; SameSite=Lax", signature.repeat(60))
         };
         let row = Row {
             name: String::new(),

@@ -1,32 +1,41 @@
 //! Reads HTTP/1 messages, as far as a race of requests needs that.
 
-use crate::scenario::{NO_RESPONSE, route};
+use crate::{
+    scenario::{NO_RESPONSE, Text, former_route, route},
+    wire::mix_bytes,
+};
 use std::fmt::Write as _;
 
 const READING_METHODS: [&str; 3] = ["GET", "HEAD", "OPTIONS"];
 const WRITING_METHODS: [&str; 4] = ["POST", "PUT", "PATCH", "DELETE"];
 
-/// These headers describe the transport, and no result holds them.
-const TRANSPORT_HEADERS: [&str; 5] = ["connection", "content-length", "date", "keep-alive", "transfer-encoding"];
-
 /// The tower layer of `delay-testkit` passes each trailer as a header with this prefix.
-const TRAILER: &str = "delay-trailer-";
+pub const TRAILER: &str = "delay-trailer-";
 
-/// A result holds only the beginning of a longer body.
-const BODY_BYTES_MAX: usize = 64 << 10;
+/// An outcome holds only the checksum of a longer body, in the header [`OVERSIZED`].
+pub const BODY_BYTES_MAX: usize = 1 << 20;
+pub const OVERSIZED: &str = "delay-checksum";
 
 /// A request or a response, or the beginning of one.
-pub(crate) struct Message {
+#[derive(Debug)]
+pub struct Message {
     first_line: String,
     /// With their names in lower case.
-    headers: Vec<(String, Vec<u8>)>,
-    body: Vec<u8>,
-    pub(crate) is_complete: bool,
+    pub headers: Vec<(String, Vec<u8>)>,
+    pub body: Vec<u8>,
+    pub is_complete: bool,
 }
 
-pub(crate) fn begins_request(bytes: &[u8]) -> bool {
-    let begins_with = |method: &&str| bytes.strip_prefix(method.as_bytes()).is_some_and(|rest| rest.starts_with(b" "));
-    READING_METHODS.iter().chain(&WRITING_METHODS).any(begins_with)
+fn begins_with(methods: &[&str], bytes: &[u8]) -> bool {
+    methods.iter().any(|method| bytes.strip_prefix(method.as_bytes()).is_some_and(|rest| rest.starts_with(b" ")))
+}
+
+pub fn begins_write(bytes: &[u8]) -> bool {
+    begins_with(&WRITING_METHODS, bytes)
+}
+
+pub fn begins_request(bytes: &[u8]) -> bool {
+    begins_write(bytes) || begins_with(&READING_METHODS, bytes)
 }
 
 /// Takes the next line from `bytes`, if it is complete.
@@ -61,7 +70,8 @@ impl Message {
         Some(Self { first_line, headers, body: Vec::new(), is_complete: false })
     }
 
-    fn header(&self, name: &str) -> Option<String> {
+    /// The value of a header, in lower case.
+    pub fn header(&self, name: &str) -> Option<String> {
         let (_, value) = self.headers.iter().find(|(it, _)| it == name)?;
         Some(String::from_utf8_lossy(value).to_lowercase())
     }
@@ -80,12 +90,12 @@ impl Message {
         self.first_line.split(' ').nth(nth).unwrap_or_default()
     }
 
-    pub(crate) fn request(mut bytes: &[u8]) -> Option<Self> {
+    pub fn request(mut bytes: &[u8]) -> Option<Self> {
         Some(Self::head(&mut bytes)?.with_body(bytes, 0))
     }
 
     /// The final response to the bytes of a `request`. One that lasts until its connection ends is never complete.
-    pub(crate) fn response(mut bytes: &[u8], request: &[u8]) -> Option<Self> {
+    pub fn response(mut bytes: &[u8], request: &[u8]) -> Option<Self> {
         loop {
             let head = Self::head(&mut bytes).filter(|head| head.first_line.starts_with("HTTP/"))?;
             match head.word(1) {
@@ -99,27 +109,78 @@ impl Message {
     }
 
     /// The method and the route of a request.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         format!("{} {}", self.word(0), route(self.word(1)))
     }
 
-    pub(crate) fn is_writing(&self) -> bool {
+    /// The name of a request in release 0.4, which traces and settings files may hold.
+    pub fn former_name(&self) -> String {
+        format!("{} {}", self.word(0), former_route(self.target()))
+    }
+
+    /// The path and the query of a request.
+    pub fn target(&self) -> &str {
+        self.word(1)
+    }
+
+    pub fn status(&self) -> &str {
+        self.word(1)
+    }
+
+    pub fn grpc_status(&self) -> Option<String> {
+        self.header("grpc-status").or_else(|| self.header(&format!("{TRAILER}grpc-status")))
+    }
+
+    /// In how many parts this response equals the `usual` one, if both say the same about success or refusal.
+    pub fn likeness(&self, usual: &Self) -> Option<usize> {
+        let kind = |it: &Self| {
+            let text = String::from_utf8_lossy(&it.body);
+            let errors = ["\"error\"", "\"errors\""].map(|key| text.contains(key));
+            (
+                it.status().to_owned(),
+                it.grpc_status(),
+                it.header("location").map(|target| former_route(&target)),
+                errors,
+            )
+        };
+        let headers =
+            self.headers.iter().filter(|it| !matches!(&*it.0, "date" | "content-length") && usual.headers.contains(it));
+        (kind(self) == kind(usual)).then(|| headers.count() + usize::from(self.body == usual.body))
+    }
+
+    #[must_use]
+    pub fn followed_by(mut self, more_of_body: &[u8]) -> Self {
+        self.body.extend(more_of_body);
+        self
+    }
+
+    /// The message as an outcome holds it.
+    pub fn to_text(&self) -> Text {
+        if self.body.len() <= BODY_BYTES_MAX {
+            return Text::of_bytes(&self.to_bytes());
+        }
+        let checksum = (OVERSIZED.to_owned(), format!("{:016x}", mix_bytes(0, &self.body)).into_bytes());
+        let headers = self.headers.iter().cloned().chain([checksum]).collect();
+        Self { first_line: self.first_line.clone(), headers, body: Vec::new(), is_complete: true }.to_text()
+    }
+
+    pub fn is_writing(&self) -> bool {
         WRITING_METHODS.contains(&self.word(0))
     }
 
     /// Whether the client waits for the server before it has sent the whole request.
-    pub(crate) fn is_interactive(&self) -> bool {
+    pub fn is_interactive(&self) -> bool {
         self.header("expect").or(self.header("upgrade")).is_some()
     }
 
     /// Whether the connection ends after this exchange.
-    pub(crate) fn closes(&self) -> bool {
+    pub fn closes(&self) -> bool {
         let connection = self.header("connection").unwrap_or_default();
         connection.contains("close") || self.first_line.contains("HTTP/1.0") && !connection.contains("keep-alive")
     }
 
     /// The message with the length of its body in a header.
-    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+    pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = format!("{}\r\ncontent-length: {}\r\n", self.first_line, self.body.len()).into_bytes();
         for (name, value) in self.headers.iter().filter(|(it, _)| it != "content-length" && it != "transfer-encoding") {
             bytes.extend([name.as_bytes(), b": ", value, b"\r\n"].concat());
@@ -128,15 +189,12 @@ impl Message {
     }
 }
 
-/// Text as it is but on one line, and other bytes as one word.
-pub(crate) fn readable(bytes: &[u8]) -> String {
-    let bytes = &bytes[..bytes.len().min(BODY_BYTES_MAX)];
-    let text = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-    let is_cut_within_character = bytes.len() == BODY_BYTES_MAX && bytes.len() - text.len() < 4;
-    if (text.len() == bytes.len() || is_cut_within_character)
-        && text.chars().all(|it| !it.is_control() || it.is_whitespace())
+/// Text as it is, and other bytes as one word.
+pub fn readable(bytes: &[u8]) -> String {
+    if let Some(text) =
+        str::from_utf8(bytes).ok().filter(|text| text.chars().all(|it| !it.is_control() || it.is_whitespace()))
     {
-        return text.split_whitespace().collect::<Vec<_>>().join(" ");
+        return text.to_owned();
     }
     bytes.iter().fold("0x".to_owned(), |mut word, byte| {
         _ = write!(word, "{byte:02x}");
@@ -145,22 +203,8 @@ pub(crate) fn readable(bytes: &[u8]) -> String {
 }
 
 /// The result of a request, as a [`crate::scenario::Call`] has it.
-pub(crate) fn result(response: Option<&Message>) -> String {
-    let Some(response) = response else { return NO_RESPONSE.to_owned() };
-    let line = |(name, value): &(String, Vec<u8>)| {
-        let (name, value) = (name.strip_prefix(TRAILER).unwrap_or(name), readable(value));
-        match value.split_once('=').filter(|_| name == "set-cookie") {
-            // One cookie may be random while another one tells the result.
-            Some((cookie, value)) => format!("{name}.{cookie}: {value}"),
-            None => format!("{name}: {value}"),
-        }
-    };
-    let headers = response.headers.iter().filter(|(name, _)| !TRANSPORT_HEADERS.contains(&name.as_str()));
-    let mut lines: Vec<String> = headers.map(line).collect();
-    lines.sort();
-    lines.insert(0, response.word(1).to_owned());
-    lines.extend((!response.body.is_empty()).then(|| format!("body: {}", readable(&response.body))));
-    lines.join("\n")
+pub fn result(response: Option<&Message>) -> String {
+    response.map_or_else(|| NO_RESPONSE.to_owned(), |it| it.to_text().0)
 }
 
 #[cfg(test)]
@@ -170,26 +214,26 @@ mod tests {
     #[test]
     fn a_response_is_complete_with_its_last_byte_and_no_sooner() {
         for (bytes, request, expected) in [
-            ("HTTP/1.1 200 OK\r\nContent-Length: 3\r\nDate: now\r\n\r\na\nb", "GET /", "200\nbody: a b"),
+            ("HTTP/1.1 200 OK\r\nContent-Length: 3\r\nDate: now\r\n\r\na\nb", "GET /", "200 a\nb"),
             (
                 "HTTP/1.1 201 Created\r\ntransfer-encoding: chunked\r\n\r\n1;x\r\na\r\nA\r\n0123456789\r\n0\r\n\r\n",
                 "PUT /",
-                "201\nbody: a0123456789",
+                "201 a0123456789",
             ),
             (
                 "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 \r\nSet-Cookie: id=7; Secure\r\nETag: x\r\n\r\n",
                 "PUT /",
-                "204\netag: x\nset-cookie.id: 7; Secure",
+                "204 ",
             ),
-            ("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n", "HEAD /", "200"),
-            ("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n\0\x1f", "GET /", "200\nbody: 0x001f"),
+            ("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n", "HEAD /", "200 "),
+            ("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n\0\x1f", "GET /", "200 0x001f"),
         ] {
             let read =
                 |length| Message::response(&bytes.as_bytes()[..length], request.as_bytes()).filter(|it| it.is_complete);
             assert!((0..bytes.len()).all(|length| read(length).is_none()), "{bytes}");
             let response = read(bytes.len()).unwrap();
-            assert_eq!(result(Some(&response)), expected);
-            assert_eq!(result(Message::response(&response.to_bytes(), b"").as_ref()), expected);
+            assert_eq!(format!("{} {}", response.status(), readable(&response.body)), expected);
+            assert_eq!(result(Message::response(&response.to_bytes(), b"").as_ref()), result(Some(&response)));
         }
     }
 
@@ -197,6 +241,6 @@ mod tests {
     fn only_a_response_without_a_length_lasts_until_its_connection_ends() {
         assert!(Message::request(b"POST /a/7?b HTTP/1.0\r\n\r\n").is_some_and(|it| it.is_complete && it.closes()));
         let response = Message::response(b"HTTP/1.0 200 OK\r\n\r\nsome", b"").unwrap();
-        assert_eq!((response.is_complete, result(Some(&response))), (false, "200\nbody: some".to_owned()));
+        assert_eq!((response.is_complete, response.body), (false, b"some".to_vec()));
     }
 }
