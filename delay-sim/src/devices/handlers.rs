@@ -5,7 +5,7 @@
 
 use crate::{
     history::{Who, log::Entry},
-    protocols::http,
+    http,
     scenario::{CALLER, REQUESTS},
     scheduler::Scheduler,
     wire::{Event, Kind, MAIN, Rule, SPAWNS, Switch},

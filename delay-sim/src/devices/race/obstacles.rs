@@ -1,7 +1,7 @@
 //! Notes the requests that no race can hold, so that their test is not called passed.
 
 use crate::{
-    protocols::http::{self, Message},
+    http::{self, Message},
     scenario::Obstacle,
     scheduler::Scheduler,
     wire::Fact,

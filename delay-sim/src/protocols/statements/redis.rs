@@ -78,8 +78,8 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Option<Message>, Malformed> {
         topics: Data::named(key).topics(),
         only_reads,
         data,
-        new_database: None,
         has_time_limit,
+        ..Statement::default()
     };
     Ok(Some((bytes.len() - rest.len(), Some(statement))))
 }
