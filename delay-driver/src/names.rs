@@ -30,7 +30,7 @@ pub(crate) fn name_requests(execution: &mut Execution, settings: &Settings, is_c
     let is_present = settings.follows(Rule::RequestNames);
     for it in callables.iter_mut().filter(|it| is_present && it.race == REQUESTS) {
         if complete(&mut it.name, &it.source, is_constant).is_some_and(|operation| operation.only_reads) {
-            it.role = Role::Read;
+            it.role = if matches!(it.role, Role::Call | Role::Read) { Role::Read } else { Role::UnracedRead };
         }
     }
     let Some(scenario) = settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else { return };

@@ -48,16 +48,25 @@ impl<R: Runner> Driver<R> {
             self.oracle.requests = Some(execution.callables.iter().filter(|it| it.race == REQUESTS).cloned().collect());
         }
         let calls = || scenario.slots().map(|(_, call)| call);
-        let held = self.oracle.requests.as_ref().and_then(|all| all.get(calls().min()?..=calls().max()?));
-        let usual_responses: Vec<Text> = held.unwrap_or_default().iter().map(|it| it.response.clone()).collect();
-        let mut schedule = Schedule { usual_responses, ..schedule.clone() };
+        let held = self.oracle.requests.as_ref().and_then(|all| all.get(..=calls().max()?));
+        // Copies of one request need no earlier message.
+        let unused = calls().min().filter(|first| Some(*first) == calls().max()).unwrap_or(0);
+        let mut usual_messages = vec![Text::default(); 2 * unused];
+        usual_messages
+            .extend(held.into_iter().flatten().skip(unused).flat_map(|it| [it.source.clone(), it.response.clone()]));
+        let mut schedule = Schedule { usual_messages, ..schedule.clone() };
         // A saved scenario may name requests that the test no longer sends.
         schedule.settings.scenario.take_if(|_| held.is_none());
         Ok(Some(schedule))
     }
 
     /// Runs the racing calls of the scenario of `raced` in this `order`.
-    fn run_serially(&mut self, raced: &Schedule, order: &[usize], tempo: Tempo) -> io::Result<Rc<Execution>> {
+    pub(crate) fn run_serially(
+        &mut self,
+        raced: &Schedule,
+        order: &[usize],
+        tempo: Tempo,
+    ) -> io::Result<Rc<Execution>> {
         let scenario = raced.settings.scenario.clone().unwrap_or_default();
         self.oracle.turn_to(&scenario);
         let earlier = self.oracle.runs.iter().filter(|run| run.order == order).count() as u64;

@@ -19,7 +19,7 @@ pub const OVERSIZED: &str = "delay-checksum";
 /// A request or a response, or the beginning of one.
 #[derive(Debug)]
 pub struct Message {
-    first_line: String,
+    pub(crate) first_line: String,
     /// With their names in lower case.
     pub headers: Vec<(String, Vec<u8>)>,
     pub body: Vec<u8>,

@@ -10,6 +10,7 @@ pub mod procfs;
 pub mod scenario;
 mod text;
 pub mod wire;
+pub mod words;
 
 // The safe layers. The unit tests compile these.
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]

@@ -84,7 +84,11 @@ named! {
         BlockingCancellable = "blocking-cancellable",
         /// A request that does not write.
         Read = "read",
-        /// A writing request that has had no response, that is interactive, or that only a mock from a dependency has served.
+        /// Such a request whose response has not ended, or for which none of the workspace's code has run.
+        UnracedRead = "unraced-read",
+        /// A writing request for which none of the workspace's code has run, such as one to a mock from a dependency.
+        Unhandled = "unhandled",
+        /// A writing request that has had no response, or that is interactive.
         Unraced = "unraced",
         /// This is no call, but holds the statements before a list, with a zero byte between them.
         SetUp = "set-up",

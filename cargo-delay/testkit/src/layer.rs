@@ -4,18 +4,16 @@
 //! with a prefix.
 
 use crate::{
-    scenario::{self, Catalog, Pending},
-    simulator::{
-        delay_sim_begin_request, delay_sim_hold_request, delay_sim_pass_part, delay_sim_reads_ahead, held_response,
-    },
+    held::{Ended, Message, READY_FRAMES_MAX, REQUEST_BODY, RESPONSE_BODY, Sender, hold},
+    simulator::{delay_sim_begin_request, delay_sim_pass_part, delay_sim_reads_ahead},
 };
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, request, response};
 use http_body::{Body, Frame, SizeHint};
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
     fmt::{self, Debug},
-    future, mem,
+    future::{self, Future},
     pin::Pin,
     sync::{Arc, Mutex, PoisonError},
     task::{Context, Poll, Waker},
@@ -23,17 +21,9 @@ use std::{
 
 const TRAILER: &str = "delay-trailer-";
 
-/// The parts of an exchange, as `delay-sim/src/scenario.rs` names them.
-const REQUEST_BODY: &str = "request-body";
-const RESPONSE: &str = "response";
-const RESPONSE_BODY: &str = "response-body";
-
-/// A stream may always have more to give, so the layer reads no more frames than this before the test asks for them.
-const READY_FRAMES_MAX: usize = 1_024;
-
-/// Lets `cargo delay test --race-requests` race the requests of a service that a test calls with `oneshot`, by HTTP/2 or with tonic.
+/// Lets `cargo delay test --race-requests` race the requests of a tower service. axum's `Router` and HTTP/1 on a socket need no layer.
 ///
-/// Add the layer where the tests build the service, as in `app.layer(RaceLayer)`. In any other run, requests pass through.
+/// Add the layer where the tests build the service, as in `builder.layer(RaceLayer)`. In any other run, requests pass through.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct RaceLayer;
 
@@ -81,6 +71,14 @@ impl<B: Body<Data = Bytes>> RaceBody<B> {
         let data = (!data.is_empty()).then(|| Frame::data(data.into()));
         let trailers = (!trailers.is_empty()).then(|| Frame::trailers(trailers));
         Self { frames: data.into_iter().chain(trailers).map(Ok).collect(), rest: None, watched: None }
+    }
+
+    /// The body that has entered the layer, with the same data.
+    pub(crate) async fn into_original(self) -> Option<B>
+    where
+        B: TryFrom<Vec<u8>>,
+    {
+        read_whole(self).await.data.try_into().ok()
     }
 
     fn poll_rest(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
@@ -157,33 +155,32 @@ fn response_message(head: &response::Parts, content: &Content) -> Vec<u8> {
     message(&format!("HTTP/1.1 {}", head.status), &head.headers, content)
 }
 
-/// Reads what [`response_message`] has written.
-fn parse_response<B: Body<Data = Bytes>>(bytes: &[u8]) -> Option<Response<RaceBody<B>>> {
-    let (head, data) = bytes.split_at(bytes.windows(4).position(|it| it == b"\r\n\r\n")? + 4);
-    let mut lines = head.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(|line| !line.is_empty());
-    let status = StatusCode::from_bytes(lines.next()?.split(|byte| *byte == b' ').nth(1)?).ok()?;
+/// Reads what [`message`] has written after the first line.
+fn parse_fields(message: &Message<'_>) -> Option<(HeaderMap, Content)> {
     let (mut headers, mut trailers) = (HeaderMap::new(), HeaderMap::new());
-    for line in lines {
-        let (name, value) = line.split_at(line.iter().position(|byte| *byte == b':')?);
+    for &(name, value) in &message.headers {
         let (fields, name) =
             name.strip_prefix(TRAILER.as_bytes()).map_or((&mut headers, name), |it| (&mut trailers, it));
-        fields.append(HeaderName::from_bytes(name).ok()?, HeaderValue::from_bytes(value[1..].trim_ascii()).ok()?);
+        fields.append(HeaderName::from_bytes(name).ok()?, HeaderValue::from_bytes(value).ok()?);
     }
-    let mut response = Response::new(RaceBody::of(Content { data: data.to_vec(), trailers }));
-    (*response.status_mut(), *response.headers_mut()) = (status, headers);
+    Some((headers, Content { data: message.body.to_vec(), trailers }))
+}
+
+fn parse_response<B: Body<Data = Bytes>>(message: &Message<'_>) -> Option<Response<RaceBody<B>>> {
+    let (headers, content) = parse_fields(message)?;
+    let mut response = Response::new(RaceBody::of(content));
+    (*response.status_mut(), *response.headers_mut()) = (StatusCode::from_bytes(message.start[1]).ok()?, headers);
     Some(response)
 }
 
-/// Sends a copy of one request to its service. The output is the message of the response, which is empty after an error.
-type Sender = Arc<dyn Fn() -> Pending<'static> + Send + Sync>;
-
-/// The requests that wait for their race, by their indices among those of the test.
-static HELD: Mutex<BTreeMap<usize, Sender>> = Mutex::new(BTreeMap::new());
-
-impl Catalog for BTreeMap<usize, Sender> {
-    fn begin(&self, call: usize) -> Pending<'_> {
-        self[&call]()
-    }
+/// The request gets the extensions of this `head`.
+fn parse_request<B: Body<Data = Bytes>>(
+    message: &Message<'_>,
+    mut head: request::Parts,
+) -> Option<Request<RaceBody<B>>> {
+    let ([method, target], (headers, content)) = (message.start, parse_fields(message)?);
+    (head.method, head.uri, head.headers) = (method.try_into().ok()?, target.try_into().ok()?, headers);
+    Some(Request::from_parts(head, RaceBody::of(content)))
 }
 
 fn sender<S, B, R>(service: S, head: request::Parts, content: Content) -> Sender
@@ -193,27 +190,19 @@ where
     R: Body<Data = Bytes>,
 {
     let service = Mutex::new(service);
-    Arc::new(move || {
+    Arc::new(move |other| {
         let mut service = service.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let request = Request::from_parts(head.clone(), RaceBody::of(content.clone()));
+        let request = match other {
+            Some(message) => parse_request(&message, head.clone()),
+            None => Some(Request::from_parts(head.clone(), RaceBody::of(content.clone()))),
+        };
         Box::pin(async move {
+            let Some(request) = request else { return Vec::new() };
             let Ok(()) = future::poll_fn(|context| service.poll_ready(context)).await else { return Vec::new() };
             let Ok((head, body)) = service.call(request).await.map(Response::into_parts) else { return Vec::new() };
             response_message(&head, &read_whole(body).await)
         })
     })
-}
-
-/// Keeps a request for its race, and runs the race if this is its last request. Returns the response that the test gets.
-async fn hold<R: Body<Data = Bytes>>(index: usize, sender: Sender) -> Response<RaceBody<R>> {
-    let held = || HELD.lock().unwrap_or_else(PoisonError::into_inner);
-    held().insert(index, sender);
-    let callers = delay_sim_hold_request();
-    if callers > 0 {
-        let requests = mem::take(&mut *held());
-        scenario::run_async(&requests, callers).await;
-    }
-    parse_response(&held_response()).expect("the simulator has a response for each request that it holds")
 }
 
 impl<S, B, R> tower_service::Service<Request<B>> for RaceService<S>
@@ -240,7 +229,9 @@ where
         let mut request = request.map(|body| RaceBody { watched, ..RaceBody::new(body) });
         if is_held {
             let (service, (head, body)) = (self.0.clone(), request.into_parts());
-            return Box::pin(async move { Ok(hold(index, sender(service, head, read_whole(body).await)).await) });
+            return Box::pin(async move {
+                Ok(hold(index, sender(service, head, read_whole(body).await), parse_response).await)
+            });
         }
         if is_watched && request.body().size_hint().exact().is_some() && delay_sim_reads_ahead() {
             _ = request.body_mut().poll_read_ahead(&mut Context::from_waker(Waker::noop()), READY_FRAMES_MAX);
@@ -256,14 +247,5 @@ where
             }
             Ok(Response::from_parts(head, body))
         })
-    }
-}
-
-/// Tells the simulator the response, also if there is none because the request has failed or was dropped.
-struct Ended(usize, Vec<u8>);
-
-impl Drop for Ended {
-    fn drop(&mut self) {
-        delay_sim_pass_part(self.0, RESPONSE.into(), (&self.1).into());
     }
 }

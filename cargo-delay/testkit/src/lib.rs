@@ -2,7 +2,7 @@
 //!
 //! - [`race`] runs a few functions at the same time, and compares the outcome with those of the serial orders.
 //! - [`operations!`] generates such races from a list of a type's operations.
-//! - `RaceLayer`, with the feature `tower`, shows `--race-requests` the requests that do not go through a socket as HTTP/1.
+//! - `RaceLayer` and `ServiceExt`, with the feature `tower`, show `--race-requests` the requests of any tower service.
 //! - [`crash_test`] cuts the power during a workload, and [`faults`] allows other faults.
 //! - [`sometimes!`] demands that some schedule reaches a line.
 //!
@@ -12,16 +12,23 @@ mod conditions;
 mod controls;
 mod crash_test;
 #[cfg(feature = "tower")]
+mod held;
+#[cfg(feature = "tower")]
 mod layer;
+#[cfg(feature = "tower")]
+mod oneshot;
 mod operations;
 mod race;
 mod scenario;
+#[cfg_attr(not(feature = "tower"), expect(dead_code, reason = "some functions are only for the layer"))]
 mod simulator;
 
 pub use controls::{Fault, explore_from_here, faults, is_explored};
 pub use crash_test::{Progress, crash_test};
 #[cfg(feature = "tower")]
 pub use layer::{RaceBody, RaceLayer, RaceService};
+#[cfg(feature = "tower")]
+pub use oneshot::ServiceExt;
 pub use operations::Operations;
 pub use race::{Callers, Calls, IntoCalls, Race, blocking, cancellable, in_turn, race};
 pub use scenario::block_on;
@@ -36,7 +43,9 @@ pub mod __private {
 
     /// The modules that make the calls of a race. The command compiles them into its copies of web frameworks, in edition 2021.
     pub const CALLER_SOURCE: &str = concat!(
-        "pub(crate) mod scenario {\n",
+        "pub(crate) mod held {\n",
+        include_str!("held.rs"),
+        "} pub(crate) mod scenario {\n",
         include_str!("scenario.rs"),
         "} pub(crate) mod simulator {\n",
         include_str!("simulator.rs"),

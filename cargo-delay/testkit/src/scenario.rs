@@ -8,7 +8,7 @@ use crate::simulator::{
 };
 use std::{
     any::Any,
-    future,
+    future::{self, Future},
     panic::{self, AssertUnwindSafe},
     pin::{Pin, pin},
     sync::{Arc, Mutex, PoisonError},

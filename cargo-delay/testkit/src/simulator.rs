@@ -17,17 +17,16 @@ pub(crate) type RuntimeContext = Box<dyn Fn(&mut dyn FnMut()) + Send + Sync>;
 
 /// Declares the functions. Without the simulator, each returns the default value of its result.
 macro_rules! exported {
-    ($($(#[$condition:meta])? fn $name:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {
+    ($(fn $name:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {
         #[cfg(delay_sim)]
         #[expect(unsafe_code, reason = "the simulator defines these signatures, and keeps no pointer")]
         #[expect(improper_ctypes, reason = "only Rust code from one compiler calls the function that is returned")]
         unsafe extern "C" {
-            $($(#[$condition])? pub(crate) safe fn $name($($argument: $type),*) -> $result;)*
+            $(pub(crate) safe fn $name($($argument: $type),*) -> $result;)*
         }
 
         $(
             #[cfg(not(delay_sim))]
-            $(#[$condition])?
             pub(crate) fn $name($(_: $type),*) -> $result {
                 Default::default()
             }
@@ -44,27 +43,15 @@ exported! {
     fn delay_sim_next_call(caller: usize, call: &mut usize) -> bool;
     fn delay_sim_cancels(caller: usize) -> bool;
     fn delay_sim_call_returns(caller: usize, result: Slice<'_>) -> ();
-    #[cfg(feature = "tower")]
     fn delay_sim_begin_request(head: Slice<'_>, index: &mut usize, is_held: &mut bool) -> bool;
-    #[cfg(feature = "tower")]
     fn delay_sim_hold_request() -> usize;
-    #[cfg(feature = "tower")]
     fn delay_sim_reads_ahead() -> bool;
-    #[cfg(feature = "tower")]
     fn delay_sim_pass_part(index: usize, part: Slice<'_>, bytes: Slice<'_>) -> ();
-    #[cfg(feature = "tower")]
+    fn delay_sim_held_request(index: usize, buffer: *mut u8, capacity: usize) -> usize;
     fn delay_sim_held_response(buffer: *mut u8, capacity: usize) -> usize;
 }
 
 /// Makes a request of `delay-sim/src/wire/control.rs`. Returns false outside a simulation.
 pub fn call(request: &str, text: &str) -> bool {
     delay_sim_control(request.into(), text.into())
-}
-
-/// The response that the test gets for the request that was held last.
-#[cfg(feature = "tower")]
-pub(crate) fn held_response() -> Vec<u8> {
-    let mut bytes = vec![0; delay_sim_held_response(std::ptr::null_mut(), 0)];
-    delay_sim_held_response(bytes.as_mut_ptr(), bytes.len());
-    bytes
 }

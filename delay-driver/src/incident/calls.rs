@@ -36,7 +36,8 @@ fn renumbered(saved: &Scenario, names: &[String], calls: &[Callable]) -> Vec<Sce
     for (old, name) in wanted {
         let fits = |new: &usize| {
             let call = &calls[*new];
-            name.is_none_or(|name| call.name.0 == *name) && (saved.race != REQUESTS || call.role == Role::Call)
+            name.is_none_or(|name| call.name.0 == *name)
+                && (saved.race != REQUESTS || matches!(call.role, Role::Call | Role::Read))
         };
         for (edits, numbering) in std::mem::take(&mut numberings) {
             let (first, expected) = numbering.last_key_value().map_or((0, old), |(from, to)| (to + 1, to + old - from));

@@ -3,8 +3,10 @@
 //! The default schedule of a test runs all calls serially, and reports what can be called. From that, this module makes
 //! *scenarios*, and gives each a search of its own. `serial.rs` judges every execution of a scenario.
 
+mod dependence;
 mod functions;
 mod lists;
+mod obstacles;
 mod requests;
 mod searches;
 

@@ -1,31 +1,36 @@
-//! Races each writing HTTP request of a test against a copy of itself, and against the test's next writing request.
+//! Races each HTTP request of a test against a copy of itself, and against the test's next writing request.
 //!
 //! Two copies may only race at a boundary, such as the last item in stock. So a request is first repeated serially. If its answer
-//! changes, the copies also race from the last state in which the answer was the usual one.
+//! changes, the copies also race from the last state in which the answer was the usual one. Copies of a read race only if its answer changes.
 
-use super::searches::{BOUNDED_SCHEDULES_MAX, confirmed, default_schedule, settings_for};
+use super::{
+    dependence, obstacles,
+    searches::{BOUNDED_SCHEDULES_MAX, confirmed, default_schedule, settings_for},
+};
 use crate::{
     allowance::Allowance,
     budget::Budget,
     driver::{Driver, Runner},
-    execution::Outcome,
+    execution::{Execution, Outcome},
     minimise::Finding,
     names::OPERATION_SEPARATOR,
-    oracle::{observed::Observed, values::is_id},
+    oracle::observed::Observed,
     risk::Risk,
     search::{Pass, Searched, find_bounded_failure, find_failure},
     survey::{Stop, Survey},
 };
-use delay_formats::numbers::count;
+use delay_formats::{numbers::count, protocol::Pairs};
 use delay_sim::{
     http::Message,
-    scenario::{Call, Callable, NO_RESPONSE, REQUESTS, Role, Scenario, Status},
+    scenario::{Call, Callable, NO_RESPONSE, REQUESTS, Role, Scenario, Status, Tempo},
     wire::{Fact, Settings, Switch},
 };
-use std::{collections::BTreeSet, io, time::Duration};
+use std::{collections::BTreeSet, io, rc::Rc, slice, time::Duration};
 
 /// Stands between the two routes in the name of a pair.
 pub const PAIR_SEPARATOR: &str = " & ";
+
+const USES_RESPONSE: &str = "the second request needs the response to the first";
 
 /// How often a request is repeated in search of a boundary.
 const REPETITIONS: usize = 12;
@@ -63,11 +68,19 @@ pub(crate) fn is_match(pattern: &str, pair: &str) -> bool {
     pairs.is_some_and(|((a, b), (c, d))| fits(a, c) && fits(b, d) || fits(a, d) && fits(b, c))
 }
 
-/// Whether the request `later` holds an id or token that the test has only learnt from the responses since the request `earlier`.
-fn depends_on(requests: &[Callable], earlier: usize, later: usize) -> bool {
-    let words = requests[later].source.0.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-');
-    let is_known = |word: &str| requests[..=earlier].iter().any(|it| it.source.0.contains(word));
-    words.filter(|word| is_id(word)).any(|word| requests[earlier].response.0.contains(word) && !is_known(word))
+/// The pairs that may race: each request with itself, and with the next writing request. A read that the test repeats counts once.
+fn pairs(requests: &[Callable]) -> Vec<[usize; 2]> {
+    let (mut pairs, mut reads) = (Vec::new(), BTreeSet::new());
+    for (at, request) in requests.iter().enumerate() {
+        match request.role {
+            Role::Call => reads.clear(),
+            Role::Read if reads.insert(&request.source.0) => {}
+            _ => continue,
+        }
+        pairs.push([at; 2]);
+        pairs.extend((at + 1..requests.len()).find(|next| requests[*next].role == Role::Call).map(|next| [at, next]));
+    }
+    pairs
 }
 
 /// How many of the repetitions with these kinds and `results` come before the last one that gets the usual answer. The answer changes where its
@@ -84,55 +97,110 @@ fn have_responses(calls: &[Call]) -> bool {
     !calls.is_empty() && calls.iter().all(|call| call.status == Status::Returned && call.result.0 != NO_RESPONSE)
 }
 
+/// Whether two threads have met in a `RefCell` of an actix `App`. In production, each worker has a cell of its own.
+fn shares_cell(narrated: &Execution) -> bool {
+    let output = String::from_utf8_lossy(&narrated.output);
+    narrated.has(Fact::SharesApp)
+        && ["already borrowed", "already mutably borrowed"].iter().any(|it| output.contains(it))
+}
+
 struct Racer<'a, R> {
     driver: &'a mut Driver<R>,
     survey: &'a mut Survey,
     requests: &'a [Callable],
     /// The names of the pairs that have a finding.
     found: BTreeSet<String>,
-    raced: u64,
-    accepted: u64,
+    pairs: Pairs,
     /// The pairs that were left out, with the reasons.
     left_out: BTreeSet<String>,
+    /// The handlers run on several threads, as in production.
+    is_parallel: bool,
 }
 
 impl<R: Runner> Racer<'_, R> {
-    /// A server has several threads in production, so the race uses those unless the test needs its flavor.
     fn settings(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Settings {
         let settings = settings_for(self.survey, Scenario { race: REQUESTS, before, callers, ..Scenario::default() });
-        if self.survey.works_on_several_threads() { settings.without(Switch::AsWritten) } else { settings }
+        if self.is_parallel { settings.without(Switch::AsWritten) } else { settings }
     }
 
-    /// How many copies of a request have to come before the last one that gets the usual answer, if the answer changes after that.
-    fn boundary(&mut self, request: usize) -> io::Result<Option<usize>> {
-        let settings = self.settings(vec![request; REPETITIONS], vec![Vec::new()]);
-        let serial = self.driver.serial_run(&default_schedule(self.driver, &settings), &[])?;
+    fn leave_out(&mut self, name: &str, reason: &str) {
+        self.pairs.left_out += 1;
+        self.left_out.insert(format!("{name}, because {reason}"));
+    }
+
+    fn accept(&mut self, name: &str) {
+        self.pairs.accepted += 1;
+        self.left_out.insert(format!("{name}, because the settings file accepts it"));
+    }
+
+    /// Leaves a pair out that the baseline needs.
+    fn doubt(&mut self, text: String) {
+        self.pairs.left_out += 1;
+        self.survey.races.doubt(text);
+    }
+
+    /// Repeats a request. Returns whether its answer changes, and how many copies come before a boundary if there is one.
+    fn repeat(&mut self, request: usize) -> io::Result<(bool, Option<usize>)> {
+        let schedule = default_schedule(self.driver, &self.settings(vec![request; REPETITIONS], vec![Vec::new()]));
+        let serial = self.driver.serial_run(&schedule, &[])?;
         let calls = &serial.observations.calls[..serial.observations.calls.len().min(REPETITIONS)];
+        if self.requests[request].role == Role::Read && calls.iter().any(|it| it.value != calls[0].value) {
+            // A time or a request's id is no change.
+            self.driver.run_serially(&schedule, &[], Tempo::Slow)?;
+        }
+        let alone = |call| (Observed::kind(call), self.driver.oracle.masked_responses(slice::from_ref(call)));
+        let changes = calls.iter().any(|call| alone(call) != alone(&calls[0]));
         let results: Vec<_> =
             calls.iter().map(Observed::kind).zip(self.driver.oracle.masked_responses(calls)).collect();
-        Ok(calls_before_boundary(&results))
+        Ok((changes, calls_before_boundary(&results)))
     }
 
-    /// Runs a `pair` in its own order. Returns whether both requests get responses, and notes the reason if not.
-    fn can_race(&mut self, name: &str, settings: &Settings, pair: [usize; 2]) -> io::Result<bool> {
+    /// Runs a `pair` in its own order. Returns the settings with which it can race, or else notes why there are none.
+    fn prepare(
+        &mut self,
+        name: &str,
+        settings: Settings,
+        pair @ [first, second]: [usize; 2],
+    ) -> io::Result<Option<Settings>> {
         let slots = settings.scenario.as_ref().map_or(0..0, Scenario::racing_slots);
+        // The same scenario may have had serial runs with other settings.
+        self.driver.oracle.turn_to(&Scenario::default());
         let serial =
-            self.driver.serial_run(&default_schedule(self.driver, settings), &slots.clone().collect::<Vec<_>>())?;
+            self.driver.serial_run(&default_schedule(self.driver, &settings), &slots.clone().collect::<Vec<_>>())?;
         let is_expected = |(call, request): (&Call, usize)| call.name == self.requests[request].name;
-        let is_reached = serial.has(Fact::Raced) && serial.calls[slots.clone()].iter().zip(pair).all(is_expected);
+        let is_early = settings.has(Switch::EarlyRequest);
+        let is_reached = serial.has(Fact::Raced)
+            && serial.calls[slots.clone()].iter().zip(pair).all(is_expected)
+            && (!is_early || dependence::has_usual_answer(&serial, &self.requests[second]));
         let doubt = match &serial.outcome {
             Outcome::Unknown(why) => why.as_str(),
-            _ if is_reached && have_responses(&serial.calls[..slots.end]) => return Ok(true),
-            _ if is_reached => "on a new connection, one of these requests gets no response",
-            _ if pair[0] == pair[1] => "the test does not send that request in every run",
+            _ if is_reached && !have_responses(&serial.calls[..slots.end]) => {
+                "on a new connection, one of these requests gets no response"
+            }
+            _ if is_reached
+                && first != second
+                && dependence::uses_short_value(self.driver, &settings, self.requests, pair)? =>
+            {
+                self.leave_out(name, USES_RESPONSE);
+                return Ok(None);
+            }
+            _ if is_reached => return Ok(Some(settings)),
+            _ if first == second => "the test does not send that request in every run",
+            _ if !is_early && dependence::is_predictable(self.requests, pair) => {
+                return self.prepare(name, settings.with(Switch::EarlyRequest), pair);
+            }
             _ => {
-                self.left_out
-                    .insert(format!("{name}, because the test needs the effect of the first request to go on"));
-                return Ok(false);
+                self.leave_out(name, "the test needs the effect of the first request to make the second");
+                return Ok(None);
             }
         };
-        self.survey.races.doubt(format!("{name} was not raced: {doubt}"));
-        Ok(false)
+        // A read may be a stream, or wait for something that the test does later.
+        if self.requests[first].role == Role::Read {
+            self.leave_out(name, doubt);
+        } else {
+            self.doubt(format!("{name} was not raced: {doubt}"));
+        }
+        Ok(None)
     }
 
     /// Searches the scenario in `settings` until it has a finding, and returns the last search. `is_quick` says whether the test
@@ -162,18 +230,17 @@ impl<R: Runner> Racer<'_, R> {
 
     /// Returns whether the pair was raced without a finding.
     fn search(&mut self, name: &str, before: Vec<usize>, pair @ [first, second]: [usize; 2]) -> Result<bool, Stop> {
-        let settings = self.settings(before, vec![vec![first], vec![second]]);
-        if !self.can_race(name, &settings, pair)? {
-            return Ok(false);
-        }
-        self.raced += 1;
+        let settings = self.settings(before.clone(), vec![vec![first], vec![second]]);
+        let Some(settings) = self.prepare(name, settings, pair)? else { return Ok(false) };
+        self.pairs.raced += 1;
         let (budget, parts) = (self.driver.budget, SCENARIOS_PER_REQUEST * (self.requests.len() - first));
         let is_quick = Allowance::new(&self.survey.first, &settings, budget.is_default()).is_quick;
         let mut searched = self.search_scenario(name, &settings, is_quick, parts)?;
         // Without a server, the first caller may be done before the second begins. One delay then interrupts only the first.
         let may_be_serial = is_quick || !self.survey.first.has(Fact::UsesServer);
         if may_be_serial && first != second && searched.found.is_none() && searched.sampler.coverage().has_baseline() {
-            let swapped = self.settings(Vec::new(), vec![vec![second], vec![first]]);
+            let scenario = self.settings(Vec::new(), vec![vec![second], vec![first]]).scenario;
+            let swapped = Settings { scenario, ..settings };
             searched = self.search_scenario(name, &swapped, is_quick, parts)?;
         }
         let finding = match confirmed(self.driver, &searched, &format!("found in the race of {name}")) {
@@ -191,6 +258,10 @@ impl<R: Runner> Racer<'_, R> {
             }
             return Ok(true);
         };
+        if self.is_parallel && shares_cell(&finding.execution) {
+            (self.is_parallel, self.pairs.raced) = (false, self.pairs.raced - 1);
+            return self.search(name, before, pair);
+        }
         finding.risks.insert(Risk::Requests);
         if self.survey.is_denied(Risk::Requests) {
             return Err(Stop::Failed(Box::new(finding)));
@@ -226,24 +297,42 @@ impl<R: Runner> Racer<'_, R> {
         if self.found.contains(&name) {
             return Ok(());
         }
+        let is_out_of_time = self.driver.runner.is_interrupted()
+            || !self.driver.budget.is_open_ended() && self.driver.baseline_time_left().is_zero();
         if self.is_accepted(&name, pair) {
-            self.accepted += 1;
-            self.left_out.insert(format!("{name}, because the settings file accepts it"));
-        } else if first != second && depends_on(self.requests, first, second) {
-            self.left_out.insert(format!("{name}, because the second request needs the response to the first"));
-        } else if self.driver.runner.is_interrupted()
-            || !self.driver.budget.is_open_ended() && self.driver.baseline_time_left().is_zero()
-        {
-            self.survey
-                .races
-                .doubt(format!("some requests were not raced (see {})", self.driver.budget.limiting_option()));
-        } else if self.with_own_time(|it| it.search(&name, Vec::new(), pair))?
+            self.accept(&name);
+        } else if first != second && dependence::uses_new_id(self.requests, pair) {
+            self.leave_out(&name, USES_RESPONSE);
+        } else if is_out_of_time {
+            self.doubt(format!("some requests were not raced (see {})", self.driver.budget.limiting_option()));
+        } else if (self.requests[second].role == Role::Call || self.with_own_time(|it| it.repeat(first))?.0)
+            && self.with_own_time(|it| it.search(&name, Vec::new(), pair))?
             && first == second
-            && let Some(before) = self.with_own_time(|it| it.boundary(first))?
+            && let (_, Some(before)) = self.with_own_time(|it| it.repeat(first))?
         {
             self.with_own_time(|it| it.search(&name, vec![first; before], pair))?;
         }
         Ok(())
+    }
+
+    /// Accounts for the writing requests that belong to no pair.
+    fn note_unraced(&mut self) {
+        for request in self.requests.iter().filter(|it| it.role == Role::Unhandled) {
+            self.leave_out(&request.name.0, "no handler of the workspace has used shared state for it");
+        }
+        for (name, why) in obstacles::unraced(&Rc::clone(&self.survey.first), self.requests) {
+            let Some(name) = name else {
+                self.survey.races.doubt(format!("its requests were not raced: {why}"));
+                continue;
+            };
+            let pair = name_of([name; 2].into_iter());
+            self.pairs.has_writes = true;
+            if self.survey.accepted_races.iter().any(|pattern| is_match(pattern, &pair)) {
+                self.accept(&pair);
+            } else {
+                self.doubt(format!("{name} was not raced: {why}, or add \"{pair}\" to `accept-races`"));
+            }
+        }
     }
 }
 
@@ -252,28 +341,25 @@ pub(super) fn explore<R: Runner>(
     survey: &mut Survey,
     requests: &[Callable],
 ) -> Result<(), Stop> {
-    let writing: Vec<usize> = (0..requests.len()).filter(|request| requests[*request].role == Role::Call).collect();
-    let found = survey.risks.iter().filter_map(pair_name).collect();
-    let mut racer = Racer { driver, survey, requests, found, raced: 0, accepted: 0, left_out: BTreeSet::new() };
-    for (at, request) in writing.iter().enumerate() {
-        racer.race([*request; 2])?;
-        if let Some(next) = writing.get(at + 1) {
-            racer.race([*request, *next])?;
-        }
-    }
-    let has_tasks = racer.survey.first.has(Fact::HasTasks);
-    let has_one_thread = !racer.survey.works_on_several_threads() && racer.survey.first.has(Fact::MayConvert);
-    let Racer { survey, raced, accepted, mut left_out, .. } = racer;
-    let unraced = requests.iter().filter(|request| request.role == Role::Unraced);
-    left_out.extend(unraced.map(|it| {
-        format!("{}, because it has `Expect` or `Upgrade`, or no handler of the workspace has answered it", it.name.0)
-    }));
-    survey.races.claims.push(format!("{} of requests raced", count(raced, "pair")));
-    survey.races.claims.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "pair"))));
-    survey
-        .races
-        .claims
-        .extend((has_one_thread && has_tasks && raced > 0).then(|| "tasks on one thread only".to_owned()));
+    let found: BTreeSet<_> = survey.risks.iter().filter_map(pair_name).collect();
+    let has_writes = requests.iter().any(|it| matches!(it.role, Role::Call | Role::Unhandled));
+    let counts = Pairs { raced: found.len() as u64, has_writes, ..Pairs::default() };
+    let has = |fact| survey.first.has(fact);
+    let (has_tasks, has_app) = (has(Fact::MayConvert) && has(Fact::HasTasks), has(Fact::SharesApp));
+    let needs_flavor = has_tasks || has(Fact::PausesTime) || survey.requested.has(Switch::AsWritten);
+    let is_parallel = survey.works_on_several_threads() || has_app && !needs_flavor;
+    let mut racer = Racer { driver, survey, requests, found, pairs: counts, left_out: BTreeSet::new(), is_parallel };
+    racer.note_unraced();
+    let result = pairs(requests).into_iter().try_for_each(|pair| racer.race(pair));
+    let Racer { survey, pairs, left_out, is_parallel, .. } = racer;
+    survey.pairs = Some(pairs);
+    result?;
+    let claims = &mut survey.races.claims;
+    claims.push(format!("{} of requests raced", count(pairs.raced, "pair")));
+    claims.extend((pairs.accepted > 0).then(|| format!("{} accepted", count(pairs.accepted, "pair"))));
+    claims.extend((pairs.left_out > 0).then(|| format!("{} left out", count(pairs.left_out, "pair"))));
+    let has_one_thread = !is_parallel && (has_tasks || has_app) && pairs.raced > 0;
+    claims.extend(has_one_thread.then(|| "tasks on one thread only".to_owned()));
     survey.races.lines.extend(left_out.iter().map(|pair| format!("not raced: {pair}")));
     Ok(())
 }
@@ -281,6 +367,13 @@ pub(super) fn explore<R: Runner>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_distinct_read_and_each_write_is_paired_with_itself_and_the_next_write() {
+        let request = |role| Callable { role, ..dependence::tests::exchange("/  ") };
+        let requests = [Role::Call, Role::Read, Role::Read, Role::Unhandled, Role::Call, Role::Read].map(request);
+        assert_eq!(pairs(&requests), [[0, 0], [0, 4], [1, 1], [1, 4], [4, 4], [5, 5]]);
+    }
 
     #[test]
     fn a_boundary_is_a_change_of_the_status_or_the_last_change_of_the_body() {

@@ -56,7 +56,7 @@ impl Devices {
     pub(crate) fn new(schedule: &Schedule, limits: Limits) -> Self {
         let (tasks, sleeps, yields, hosts, servers, children, conditions) = Default::default();
         let (guards, fault_points) = (Guards::new(schedule, limits), FaultPoints::new(schedule, limits));
-        let race = Race::new(schedule.settings.scenario.clone());
+        let race = Race::new(&schedule.settings);
         let (handlers, sqlite) = Default::default();
         Self {
             tasks,

@@ -14,7 +14,7 @@ impl Sim {
         match hook {
             LibraryHook::GetsRequest => {
                 return self.scheduler.follows(Rule::FrameworkRequests)
-                    && self.devices.race.awaits_request(self.scheduler)
+                    && self.scheduler.has(Switch::RaceRequests)
                     && !self.devices.handlers.serves_socket(self.scheduler);
             }
             LibraryHook::CannotRace => {

@@ -115,3 +115,18 @@ unsafe extern "C" fn delay_sim_held_response(buffer: *mut u8, capacity: usize) -
         response.len()
     })
 }
+
+/// Returns the length of the request with this `index` in the present race, and copies the request if it fits.
+///
+/// # Safety
+/// `buffer` has room for `capacity` bytes.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn delay_sim_held_request(index: usize, buffer: *mut u8, capacity: usize) -> usize {
+    in_simulation(|sim| {
+        let request = sim.devices.race.held_request(index).map_or_else(Vec::new, |held| held.bytes);
+        if (1..=capacity).contains(&request.len()) {
+            ptr::copy_nonoverlapping(request.as_ptr(), buffer, request.len());
+        }
+        request.len()
+    })
+}

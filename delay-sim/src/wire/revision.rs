@@ -70,6 +70,8 @@ pub enum Rule {
     TemporaryFiles,
     /// The hooks in axum and actix-web show their requests to a race. Before, only sockets and `RaceLayer` did.
     FrameworkRequests,
+    /// The response to a held request has the ids of the present execution. Before, it kept those of the default schedule.
+    PresentValues,
     /// Events show SQLite's statements, and in a race of requests their callers and functions. Older pins have none of these.
     HandlerEvents,
     /// A request to a server takes virtual time. Before, it took none, and see [`SHORT_HOLD_DIVISOR`].
@@ -82,7 +84,11 @@ impl Rule {
     /// The first revision that has this rule.
     pub(super) fn since(self) -> u32 {
         match self {
-            Self::RequestNames | Self::RequestSenders | Self::FrameworkRequests | Self::HandlerEvents => 5,
+            Self::RequestNames
+            | Self::RequestSenders
+            | Self::FrameworkRequests
+            | Self::PresentValues
+            | Self::HandlerEvents => 5,
             Self::ChildDelays
             | Self::ExactWorkers
             | Self::WorkerHooks

@@ -124,15 +124,15 @@ pub struct Schedule {
     pub deviations: Vec<Deviation>,
     /// Further deviations, by place, since each changes the numbers of the steps after it. The reply tells what they came to.
     pub sweep: Vec<Visit>,
-    /// The responses that the test's requests have had in its default schedule, from the first request that the scenario races to
-    /// the last. The test gets them in place of the responses that a race delays or changes.
-    pub usual_responses: Vec<Text>,
+    /// The test's requests and responses by turns, as its default schedule has had them, up to the last request of the scenario.
+    /// The test gets these responses in place of those that a race delays or changes.
+    pub usual_messages: Vec<Text>,
 }
 
 impl Schedule {
     /// One without a sweep.
     pub fn new(settings: Settings, seed: u64, deviations: Vec<Deviation>) -> Self {
-        Self { settings, seed, deviations, sweep: Vec::new(), usual_responses: Vec::new() }
+        Self { settings, seed, deviations, sweep: Vec::new(), usual_messages: Vec::new() }
     }
 
     /// The same schedule with `switch` on.
@@ -145,8 +145,8 @@ impl Schedule {
     pub fn request(&self, limits: Limits) -> String {
         let mut fields = vec![limits.to_string(), self.settings.to_string(), self.seed.to_string()];
         fields.push(self.sweep.iter().map(|visit| visit.to_string() + " ").collect());
-        fields.push(self.usual_responses.len().to_string());
-        fields.extend(self.usual_responses.iter().map(ToString::to_string));
+        fields.push(self.usual_messages.len().to_string());
+        fields.extend(self.usual_messages.iter().map(ToString::to_string));
         fields.extend(self.deviations.iter().map(ToString::to_string));
         fields.join("\t") + "\n"
     }
@@ -157,9 +157,9 @@ impl Schedule {
         let (limits, settings, seed) =
             (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
         let sweep = fields.next()?.split_whitespace().map(str::parse).collect::<Result<_, _>>().ok()?;
-        let responses = fields.next()?.parse().ok()?;
-        let usual_responses = fields.by_ref().take(responses).map(str::parse).collect::<Result<_, _>>().ok()?;
+        let messages = fields.next()?.parse().ok()?;
+        let usual_messages = fields.by_ref().take(messages).map(str::parse).collect::<Result<_, _>>().ok()?;
         let deviations = fields.map(str::parse).collect::<Result<_, _>>().ok()?;
-        Some((Self { settings, seed, deviations, sweep, usual_responses }, limits))
+        Some((Self { settings, seed, deviations, sweep, usual_messages }, limits))
     }
 }

@@ -62,6 +62,8 @@ named! {
         RealSleeps = "real-sleeps",
         /// The simulator follows the test's HTTP requests, so that a [`Scenario`] can race them.
         RaceRequests = "race-requests",
+        /// The race of two requests begins at the first one. The second one is made from that of the default schedule.
+        EarlyRequest = "early-request",
         /// A delayed child process goes on as soon as the test sleeps.
         NoLateChildren = "no-late-children",
         /// The crash of a `crash_test` stops no thread. The workload runs to its end, and then its later changes are undone.

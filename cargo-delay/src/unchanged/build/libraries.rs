@@ -31,7 +31,7 @@ pub(super) struct Library {
 const NO_RACES: &str = "`--race-requests` may miss the requests that do not go through a socket";
 
 /// The modules of `delay-testkit` expect each other at the root of their crate.
-const TESTKIT_PATHS: Hook = ("lib.rs", At::End, "use __delay::{scenario, simulator};");
+const TESTKIT_PATHS: Hook = ("lib.rs", At::End, "use __delay::{held, scenario, simulator};");
 
 const LIBRARIES: &[Library] = &[
     Library {

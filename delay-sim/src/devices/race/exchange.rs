@@ -24,6 +24,8 @@ pub(super) struct Exchange {
     pub(super) source: Option<Source>,
     /// The workspace's code has answered it before the test went on.
     pub(super) is_served: bool,
+    /// None of the workspace's code has run for it by then.
+    pub(super) is_unhandled: bool,
     /// The value of `Body::work_of_others`, the step and the time at which it began.
     work_before: u64,
     step: u32,
@@ -35,6 +37,11 @@ pub(super) fn name(scheduler: &Scheduler, request: Option<&Message>) -> Text {
         String::new,
         if scheduler.follows(Rule::RequestNames) { Message::name } else { Message::former_name },
     ))
+}
+
+/// Whether a `response` begins a stream of events, or another protocol.
+fn is_open_ended(response: &Message) -> bool {
+    response.status() == "101" || response.header("content-type").is_some_and(|it| it.starts_with("text/event-stream"))
 }
 
 impl Exchange {
@@ -69,7 +76,11 @@ impl Exchange {
     pub(super) fn callable(&self, scheduler: &Scheduler) -> Callable {
         let request = self.request();
         let role = match request.as_ref().filter(|it| it.is_writing()) {
-            None => Role::Read,
+            None if self.is_served && self.response().is_some_and(|it| it.is_complete && !is_open_ended(&it)) => {
+                Role::Read
+            }
+            None => Role::UnracedRead,
+            Some(_) if self.is_unhandled => Role::Unhandled,
             Some(it) if it.is_complete && !it.is_interactive() && self.is_served => Role::Call,
             Some(_) => Role::Unraced,
         };

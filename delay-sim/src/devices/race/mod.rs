@@ -10,7 +10,7 @@ pub(crate) mod traffic;
 use crate::{
     scenario::{Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
     scheduler::{Scheduler, Wait},
-    wire::{Effect, Fact, Kind, Reply, Site},
+    wire::{Effect, Fact, Kind, Reply, Settings, Site, Switch},
 };
 use std::collections::VecDeque;
 
@@ -44,6 +44,8 @@ struct Caller {
 pub(crate) struct Race {
     scenario: Option<Scenario>,
     pub(crate) stage: Stage,
+    /// See [`Switch::EarlyRequest`].
+    has_early_request: bool,
     /// The function of tokio's hooks that captures the current runtime, or 0.
     pub(crate) runtime_context: usize,
     /// The races that the test's code has begun so far.
@@ -64,8 +66,12 @@ pub(crate) struct Race {
 }
 
 impl Race {
-    pub(super) fn new(scenario: Option<Scenario>) -> Self {
-        Self { scenario, ..Self::default() }
+    pub(super) fn new(settings: &Settings) -> Self {
+        Self {
+            scenario: settings.scenario.clone(),
+            has_early_request: settings.has(Switch::EarlyRequest),
+            ..Self::default()
+        }
     }
 
     pub(crate) fn scenario(&self) -> Option<&Scenario> {

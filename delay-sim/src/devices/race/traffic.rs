@@ -2,7 +2,7 @@
 //!
 //! A request is the service's if a handler sends it, or if it goes to a server that the test does not use. The others are numbered. The first
 //! request of a race and all up to its last are *held*: they do not reach the server, and the test gets the responses that it has
-//! had in its default schedule. That lets the test go on to send the last one, with the tokens and ids of this execution. Then
+//! had in its default schedule, with the tokens and ids of this execution. That lets the test go on to send the last one. Then
 //! the race runs, and the test gets the response to that last request which is most like its usual one.
 //!
 //! The test goes on as far as its assertions allow. The responses that it gets from then on, and the rows that its own queries
@@ -19,6 +19,7 @@ use crate::{
     scenario::{Call, Callable, Part, REQUESTS, Source, Text},
     scheduler::Scheduler,
     wire::{Rule, Switch},
+    words::Substitution,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -60,7 +61,26 @@ pub(crate) struct Traffic {
     failure: Option<((Who, u32), Vec<u8>)>,
 }
 
+/// The request with this `index` and its response, in the default schedule.
+fn usual_exchange(scheduler: &Scheduler, index: usize) -> (Option<Message>, Option<Message>) {
+    let bytes = |at: usize| scheduler.schedule.usual_messages.get(at).map_or_else(Vec::new, Text::to_bytes);
+    (Message::request(&bytes(2 * index)), Message::response(&bytes(2 * index + 1), b""))
+}
+
 impl Traffic {
+    /// How the messages of this execution have differed from those of the default schedule so far.
+    fn substitution(&self, scheduler: &Scheduler) -> Substitution {
+        let mut substitution = Substitution::default();
+        for exchange in self.exchanges.iter().filter(|_| scheduler.follows(Rule::PresentValues)) {
+            let (request, response) = exchange.index.map(|index| usual_exchange(scheduler, index)).unwrap_or_default();
+            for (usual, present) in request.zip(exchange.request()).into_iter().chain(response.zip(exchange.response()))
+            {
+                substitution.learn(&usual, &present);
+            }
+        }
+        substitution
+    }
+
     fn current(&self) -> Option<&Exchange> {
         self.exchanges.get(self.current?)
     }
@@ -121,7 +141,7 @@ impl Race {
     fn held_requests(&self) -> Option<RangeInclusive<usize>> {
         let scenario = self.scenario().filter(|scenario| scenario.race == REQUESTS)?;
         let calls = || scenario.slots().map(|(_, call)| call);
-        Some(calls().min()?..=calls().max()?)
+        Some(calls().min()?..=if self.has_early_request { calls().min() } else { calls().max() }?)
     }
 
     /// The running task connects to a `server`, or calls the tower layer.
@@ -205,6 +225,7 @@ impl Race {
         let is_later = self.has_begun_requests();
         let Some(exchange) = self.traffic.current.take().map(|at| &mut self.traffic.exchanges[at]) else { return };
         exchange.response.extend(last);
+        exchange.is_unhandled = exchange.is_mocked(scheduler);
         exchange.is_served = !exchange.is_mocked(scheduler) && exchange.response().is_some();
         if is_later && !exchange.is_mocked(scheduler) {
             exchange.source = Some(Source::Request);
@@ -332,6 +353,12 @@ impl Race {
         if self.held_requests().is_none_or(|held| index < *held.end()) {
             return 0;
         }
+        if let Some(last) =
+            self.scenario().and_then(|it| it.slots().map(|(_, call)| call).max()).filter(|last| *last > index)
+        {
+            let bytes = usual_exchange(scheduler, last).0.map(|it| self.traffic.substitution(scheduler).apply(it));
+            self.traffic.held.insert(last, Held { bytes: bytes.unwrap_or_default(), route });
+        }
         let callers = self.begin_scenario(scheduler, |_| Text::default());
         for slot in 0..self.calls.len() {
             let request = self.traffic.held.get(&self.slot(slot).1).and_then(|it| Message::request(&it.bytes));
@@ -348,8 +375,10 @@ impl Race {
 
     /// The response that the test gets for the request that was held last, with its slot unless it is the usual one.
     fn chosen_response(&self, scheduler: &Scheduler) -> (Option<usize>, Vec<u8>) {
-        let (index, first) = (self.traffic.count - 1, self.held_requests().map_or(0, |held| *held.start()));
-        let usual = scheduler.schedule.usual_responses.get(index - first).map_or_else(Vec::new, Text::to_bytes);
+        let index = self.traffic.count - 1;
+        let usual = usual_exchange(scheduler, index)
+            .1
+            .map_or_else(Vec::new, |it| self.traffic.substitution(scheduler).apply(it));
         let expected = Message::response(&usual, b"");
         let own = self.traffic.responses.iter().rev().filter(|(slot, _)| self.slot(**slot).1 == index);
         let alike = own.filter_map(|(slot, it)| Some((it.likeness(expected.as_ref()?)?, *slot, it)));

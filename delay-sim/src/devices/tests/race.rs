@@ -79,7 +79,7 @@ fn the_test_gets_the_raced_response_that_is_like_its_usual_one() {
     let fresh: &[u8] = b"HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nfresh";
     for responses in [[fresh, CONFLICT], [CONFLICT, fresh]] {
         let (mut scheduler, Devices { mut race, .. }) = start("rr race-requests race=0//0|0/", &[]);
-        scheduler.schedule.usual_responses = vec![Text::of_bytes(OK)];
+        scheduler.schedule.usual_messages = vec![Text::of_bytes(POST), Text::of_bytes(OK)];
         assert_eq!(race.begin_exchange(&scheduler, None, POST), Some((0, true)));
         assert_eq!(race.hold_request(&mut scheduler), 2);
         begin_calls(&mut race, &mut scheduler);
