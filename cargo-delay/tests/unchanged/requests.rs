@@ -31,6 +31,7 @@ struct Shop {
     likes: AtomicI32,
     is_closed: AtomicBool,
     balance: AtomicI32,
+    provider: Option<SocketAddr>,
 }
 
 impl Shop {
@@ -44,6 +45,10 @@ impl Shop {
         }
         if token != *self.token.lock().unwrap() {
             return (401, String::new());
+        }
+        if route == "POST /session" {
+            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+            return (200, format!("issued{}", std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()));
         }
         if route == "GET /" {
             return (200, format!("{{\"likes\":{}}}", self.likes.load(SeqCst)));
@@ -62,6 +67,12 @@ impl Shop {
         tokio::task::yield_now().await;
         match route {
             "POST /likes" => self.likes.store(likes + 1, SeqCst),
+            "POST /payment" if is_closed => {}
+            "POST /payment" => {
+                let mut provider = TcpStream::connect(self.provider.unwrap()).await.unwrap();
+                provider.write_all(b"POST /charges/xSEKRETq HTTP/1.1\r\n\r\n").await.unwrap();
+                self.is_closed.store(true, SeqCst);
+            }
             "POST /orders" if stock > 0 => _ = self.stock.fetch_sub(1, SeqCst),
             "POST /deposits" if !is_closed => _ = self.balance.fetch_add(1, SeqCst),
             "DELETE /account" if balance == 0 => self.is_closed.store(true, SeqCst),
@@ -185,6 +196,36 @@ async fn order(mut client: Client) {
 async fn close(mut client: Client) {
     assert_eq!(client.send("POST /deposits").await.0, 201);
     assert_eq!(client.send("DELETE /account").await.0, 410);
+}
+
+/// No response shows the first two races.
+mod outcomes {
+    use super::*;
+
+    async fn post(shop: &Arc<Shop>, path: &str, body: &str) {
+        let request = http::Request::post(path).header("token", "").body(body.to_owned()).unwrap();
+        assert!(RaceLayer.layer(Router(Arc::clone(shop))).call(request).await.unwrap().status().is_success());
+    }
+
+    #[tokio::test]
+    async fn racy_store() {
+        let shop = Arc::default();
+        post(&shop, "/likes", r#"{"query":"mutation { like }"}"#).await;
+        // std prints a message of this length in pieces.
+        let state = |likes| format!("{{key: {}, likes: {likes}}}", "SEKRET".repeat(100));
+        assert_eq!(state(shop.likes.load(SeqCst)), state(1));
+    }
+
+    #[tokio::test]
+    async fn racy_charge() {
+        let provider = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        post(&Arc::new(Shop { provider: provider.local_addr().ok(), ..Shop::default() }), "/payment", "").await;
+    }
+
+    #[tokio::test]
+    async fn sound_dated_token() {
+        post(&Arc::default(), "/session", "").await;
+    }
 }
 
 macro_rules! tests {

@@ -52,7 +52,7 @@ pub(crate) struct Oracle {
     pub(crate) rejected: HashSet<u64>,
     /// The names of the calls that have panicked in a race, and in a serial order with the same outcome.
     pub(crate) serial_panics: BTreeSet<String>,
-    /// The names of the calls whose bodies were too large to be read.
+    /// What the result says of the bodies that were too large to be read.
     pub(crate) oversized: BTreeSet<String>,
     pub(crate) serial_schedules: u64,
 }

@@ -5,8 +5,9 @@ use super::{
     operations::{Operation, has_error},
     values::Value,
 };
+use delay_formats::numbers::bytes;
 use delay_sim::{
-    http::Message,
+    http::{BODY_BYTES_MAX, Message},
     scenario::{Call, Scenario, Source, Status, route},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -179,12 +180,10 @@ impl Observations {
         self.calls.iter().chain(&self.inputs).chain(&self.ending).cloned().chain(sent).collect()
     }
 
-    /// The names of the calls whose bodies were too large to be read.
+    /// A claim for each body that was too large to be read.
     pub(crate) fn oversized(&self) -> impl Iterator<Item = String> {
-        self.calls
-            .iter()
-            .chain(self.sent.iter().map(|(_, it)| it))
-            .filter(|it| it.is_oversized)
-            .map(|it| it.name.clone())
+        self.calls.iter().chain(self.sent.iter().map(|(_, it)| it)).filter(|it| it.is_oversized).map(|it| {
+            format!("a body of over {} was compared as one value ({})", bytes(BODY_BYTES_MAX as u64), it.name)
+        })
     }
 }

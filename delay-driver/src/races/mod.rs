@@ -12,9 +12,8 @@ use crate::{
     driver::{Driver, Runner},
     survey::{Stop, Survey},
 };
-use delay_formats::numbers::{bytes, count};
+use delay_formats::numbers::count;
 use delay_sim::{
-    http::BODY_BYTES_MAX,
     scenario::{Callable, Form, REQUESTS},
     wire::Switch,
 };
@@ -56,11 +55,7 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) ->
     for name in &driver.oracle.serial_panics {
         races.claims.push(format!("{name} can panic, also in a serial order"));
     }
-    for name in &driver.oracle.oversized {
-        races
-            .claims
-            .push(format!("a body of over {} was compared as one value ({name})", bytes(BODY_BYTES_MAX as u64)));
-    }
+    races.claims.extend(driver.oracle.oversized.iter().cloned());
     if !masked.is_empty() {
         races.claims.push(format!("masks on the results of {}", count(masked.len() as u64, "call")));
         races

@@ -7,6 +7,7 @@ mod guards;
 mod incidents;
 mod minimising;
 mod oracle;
+mod outcomes;
 mod sampling;
 mod set_aside;
 mod verdicts;

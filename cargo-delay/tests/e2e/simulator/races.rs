@@ -103,13 +103,27 @@ fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
         explore(&project, "30", &format!("racy_{transport} --race-requests")).ends_with(0).says(&[
             "> caller 2  DELETE /account  201               410",
             "risk `requests`",
-            "> then      GET /        200 {\"likes\":1}   200 {\"likes\":2}",
+            "> then      GET /        200 likes: 1      200 likes: 2",
             "  before    POST /orders  201               201\n  before    POST /orders  201               201\n  caller 1",
             "accept-races = [\"POST /orders & POST /orders\"]",
         ]);
     }
     let both = explore(&project, "30", "socket::like layer::like --race-requests").ends_with(0).stderr;
     assert_eq!((both.matches("found in the race of").count(), both.matches("> then").count()), (2, 1), "{both}");
+}
+
+#[test]
+fn the_outcome_has_the_end_of_the_test_and_the_requests_of_the_service_but_no_secrets() {
+    explore(&project(), "10", "requests::outcomes:: --race-requests --deny requests --no-fail-fast -v")
+        .ends_with(100)
+        .says(&[
+            "> then      the test",
+            "(likes: 2 != 1)",
+            "the service sends POST /charges/{id}  2 requests        1 request",
+            "accept-races = [\"POST /likes#like & POST /likes#like\"]",
+            "1 passed",
+        ])
+        .does_not_say("SEKRET");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::start;
 use crate::{
     devices::{Devices, race::Race},
-    scenario::{Form, Role, Status, Text},
+    scenario::{Form, Part, Role, Status, Text},
     scheduler::Scheduler,
     wire::Reply,
 };
@@ -72,6 +72,21 @@ fn only_answered_writes_of_the_test_itself_can_race() {
     }
     let role = |reply| if let Reply::Callable(callable) = reply { Some(callable.role) } else { None };
     assert!(race.race_replies(&scheduler).into_iter().filter_map(role).eq([Role::Call, Role::Read, Role::Unraced]));
+}
+
+#[test]
+fn a_write_beside_a_long_poll_can_race_and_a_streamed_body_counts() {
+    let (mut scheduler, Devices { mut race, .. }) = start("rr race-requests", &[]);
+    scheduler.schedule.settings.revision = crate::wire::revision::REVISION;
+    assert_eq!([GET, POST].map(|it| race.begin_exchange(&scheduler, None, it)), [Some((0, false)), Some((1, false))]);
+    for (index, part, bytes) in
+        [(0, Part::Response, CONFLICT), (1, Part::Response, OK), (1, Part::ResponseBody, b"late")]
+    {
+        race.passes_layer(&scheduler, index, part, bytes);
+    }
+    let [Reply::Callable(poll), Reply::Callable(write)] = &race.race_replies(&scheduler)[..] else { panic!() };
+    assert_eq!((poll.response.to_bytes(), write.role), (CONFLICT.to_vec(), Role::Call));
+    assert!(write.response.0.ends_with("late"));
 }
 
 #[test]
