@@ -52,6 +52,7 @@ fn listed(differences: &[Difference], show: impl Fn(&[String; 2]) -> String) -> 
         path => format!("{path}: {}", show(sides)),
     };
     let mut fields: Vec<String> = differences.iter().take(FIELDS_MAX).map(field).collect();
+    fields.dedup();
     fields.extend((differences.len() > FIELDS_MAX).then(|| "..".to_owned()));
     fields.join(", ")
 }

@@ -3,7 +3,7 @@
 //! Invariant: a difference holds no word that both values have at its place, and no content of a field or an item that only one
 //! value has. Reports reach CI logs, and a response may hold a key.
 
-use super::values::{Lists, Value, last_key};
+use super::values::{Lists, Value, last_key, shown_key};
 use delay_formats::numbers::count;
 
 /// Says whether a word of the race stands for another word of the serial run, in a field with some key.
@@ -21,7 +21,7 @@ fn outline(value: &Value) -> String {
     match value {
         Value::Word(word) => word.clone(),
         Value::Row(parts) => parts.first().map_or_else(String::new, |(_, first)| outline(first) + " .."),
-        Value::Field(key, _) => format!("{key}: .."),
+        Value::Field(key, _) => format!("{}: ..", shown_key(key)),
         Value::Group(_, items) => count(items.len() as u64, "item"),
     }
 }
@@ -77,7 +77,7 @@ pub(super) fn differences(path: &str, first: &Value, second: &Value, is_renamed:
             };
         }
         (Value::Field(key, a), Value::Field(other, b)) if key == other => {
-            Some(differences(&format!("{path}.{}", key.trim_matches('"')), a, b, is_renamed))
+            Some(differences(&format!("{path}.{}", shown_key(key)), a, b, is_renamed))
         }
         (Value::Row(a), Value::Row(b)) if a.len() == b.len() => {
             Some(a.iter().zip(b).flat_map(|(a, b)| differences(path, &a.1, &b.1, is_renamed)).collect())
@@ -118,6 +118,7 @@ mod tests {
             ("SEKRET has 1 vote", "SEKRET has 2 vote", " 1|2"),
             ("for SEKRET", "for all but SEKRET", " 2 words|all .."),
             (r#""{\"key\":\"SEKRET\",\"n\":1}""#, r#""{\"key\":\"SEKRET\",\"n\":2}""#, ".n 1|2"),
+            ("{SEKRET0123456789a: 1}", "{SEKRET0123456789a: 2}", ".* 1|2"),
             ("Some(SEKRET)", "None", " Some ..|None"),
         ] {
             let [a, b] = [first, second].map(|it| Value::of_text(it).rewrite(Lists::Sorted, &mut |_, _| None));

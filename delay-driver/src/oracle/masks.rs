@@ -36,7 +36,13 @@ fn key(call: &Observed) -> Key {
 /// Whether two values of one field look like random ids. Two times that are written as numbers begin alike.
 fn are_ids(first: &str, second: &str) -> bool {
     let is_long_number = |word: &str| word.len() >= ID_LENGTH_MIN && word.parse::<i128>().is_ok();
-    is_id(first) || is_id(second) || is_long_number(first) && is_long_number(second) && first[..4] != second[..4]
+    // Such as `dur=1.0020000000000002`.
+    let is_measurement = |word: &str| {
+        let number = word.trim_matches(|it: char| !it.is_ascii_digit());
+        number.contains('.') && number.parse::<f64>().is_ok()
+    };
+    [first, second].iter().any(|word| is_id(word) && !is_measurement(word))
+        || is_long_number(first) && is_long_number(second) && first[..4] != second[..4]
 }
 
 impl Mask {
@@ -222,6 +228,7 @@ mod tests {
         let (first, second) = (["8123456789012345678"; 2], ["5123456789012345678"; 2]);
         assert!(!is_equal(&first, &second, &["7123456789012345678", "12345"]));
         assert!(is_equal(&["ID0"; 2], &["ID1"; 2], &["abcdefabcdefabcdef"; 2]));
+        assert!(is_equal(&["dur=0.5"; 2], &["dur=1.0020000000000002"; 2], &["dur=0.5", "dur=0.6"]));
         let (first, second) = (["1798761600000000000"; 2], ["1798763461000000000"; 2]);
         assert!(is_equal(&first, &second, &["1798761600000000001", "1798761600000000002"]));
     }

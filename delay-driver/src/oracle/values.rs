@@ -45,6 +45,11 @@ pub(crate) fn is_id(word: &str) -> bool {
     word.len() >= ID_LENGTH_MIN && has(u8::is_ascii_digit) && has(u8::is_ascii_alphabetic) && !word.contains([':', ' '])
 }
 
+/// A key as a path has it. The key of a map may be a token.
+pub(super) fn shown_key(key: &str) -> &str {
+    if is_id(key) { "*" } else { key.trim_matches('"') }
+}
+
 /// The innermost key of a path.
 pub(super) fn last_key(path: &str) -> &str {
     path.rsplit('.').next().unwrap_or_default()
@@ -161,7 +166,7 @@ impl Value {
             Self::Word(word) => Self::Word(replace(place, word).unwrap_or_else(|| word.clone())),
             Self::Field(key, value) => {
                 let new = replace(Place { path: &format!("{path}{KEYS}"), is_in_set: true }, key);
-                let path = &format!("{path}.{}", if new.is_some() { "*" } else { key.trim_matches('"') });
+                let path = &format!("{path}.{}", if new.is_some() { "*" } else { shown_key(key) });
                 let value = value.rewrite_at(Place { path, is_in_set: is_in_set || new.is_some() }, lists, replace);
                 Self::Field(new.unwrap_or_else(|| key.clone()), Box::new(value))
             }

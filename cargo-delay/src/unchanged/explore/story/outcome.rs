@@ -54,7 +54,7 @@ pub(crate) fn calls_in_title(title: &str) -> Vec<&str> {
 fn excerpt(text: &[char], range: Range<usize>) -> String {
     let (dots, half) = (|is_cut| if is_cut { ".." } else { "" }, RESULT_CHARACTERS_MAX / 2);
     let (before, after, part) = (dots(range.start > 0), dots(range.end < text.len()), &text[range]);
-    if part.len() <= RESULT_CHARACTERS_MAX {
+    if part.len() <= RESULT_CHARACTERS_MAX + CONTEXT_CHARACTERS {
         return format!("{before}{}{after}", String::from_iter(part));
     }
     format!(
