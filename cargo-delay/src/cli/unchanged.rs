@@ -24,7 +24,7 @@ pub(crate) struct UnchangedArgs {
     /// Go on searching a test after a failure, and report each distinct failure once.
     #[arg(long)]
     pub(crate) all_findings: bool,
-    /// Race each writing HTTP request of a test against a copy of itself, and against the test's next one.
+    /// Race the HTTP requests of a test against copies of themselves, and against the test's next writing request.
     #[arg(long)]
     pub(crate) race_requests: bool,
     /// The runtimes on which a `#[tokio::test]` is explored [default: multi-thread].

@@ -47,7 +47,7 @@ async fn open_actix_with_extensions() {
 /// The test looks at the state between its requests, so the second one is sent early.
 #[actix_web::test]
 async fn sound_actix_with_a_cell_and_a_local_task() {
-    let (total, buffer) = (web::Data::new(Mutex::new(0)), web::Data::new(RefCell::new(0)));
+    let (total, buffer) = (web::Data::new(Mutex::new(0_usize)), web::Data::new(RefCell::new(0)));
     let add = async |total: web::Data<Mutex<usize>>, buffer: web::Data<RefCell<i32>>, body: String| {
         actix_web::rt::spawn(async {}).await.unwrap();
         let _buffer = buffer.borrow_mut();

@@ -110,3 +110,28 @@ mod own_database {
         Client::connect("postgres").await.query(&format!("DROP DATABASE {name}")).await;
     }
 }
+
+/// After two copies of its request, the test fails before it has dropped the first of its databases.
+#[tokio::test]
+async fn cleans_up_after_a_request() {
+    static VISITS: Mutex<u32> = Mutex::new(0);
+    let dropped = Client::new_database().await;
+    let mut admin = Client::connect("postgres").await;
+    admin.query(&format!("CREATE DATABASE kept_{dropped}")).await;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            tokio::spawn(async move {
+                if stream.read(&mut [0; 99]).await.is_ok_and(|length| length > 0) {
+                    *VISITS.lock().unwrap() += 1;
+                    stream.write_all(b"HTTP/1.0 204\r\n\r\n").await.unwrap();
+                }
+            });
+        }
+    });
+    client.write_all(b"POST /visits HTTP/1.0\r\n\r\n").await.unwrap();
+    client.read_to_end(&mut Vec::new()).await.unwrap();
+    assert_eq!(*VISITS.lock().unwrap(), 1);
+    admin.query(&format!("DROP DATABASE {dropped}")).await;
+}

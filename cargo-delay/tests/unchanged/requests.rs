@@ -228,6 +228,100 @@ mod outcomes {
     }
 }
 
+/// Which requests make a pair. Each service is a function of the path and of two numbers.
+mod pairs {
+    use super::*;
+    use delay_testkit::ServiceExt;
+
+    #[derive(Clone)]
+    struct App(Arc<[AtomicI32; 2]>, fn(&str, &[AtomicI32; 2]) -> i32);
+
+    impl Service<http::Request<String>> for App {
+        type Response = http::Response<String>;
+        type Error = Infallible;
+        type Future = std::future::Ready<Result<Self::Response, Infallible>>;
+
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+            Poll::Ready(Ok(()))
+        }
+
+        fn call(&mut self, request: http::Request<String>) -> Self::Future {
+            std::future::ready(Ok(http::Response::new(self.1(request.uri().path(), &self.0).to_string())))
+        }
+    }
+
+    async fn send(app: &App, method: &str, path: &str) -> i32 {
+        let request = http::Request::builder().method(method).uri(path).body(String::new()).unwrap();
+        let mut body = app.clone().oneshot(request).await.unwrap().into_body();
+        let frame = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await.unwrap().unwrap();
+        str::from_utf8(frame.data_ref().unwrap()).unwrap().parse().unwrap()
+    }
+
+    /// Sets `mine` unless `other` is set, and returns `other`.
+    fn claim(mine: &AtomicI32, other: &AtomicI32) -> i32 {
+        let seen = other.load(SeqCst);
+        mine.fetch_or(1 - seen, SeqCst);
+        seen
+    }
+
+    #[tokio::test]
+    async fn link() {
+        send(&App(Arc::default(), |_, [used, _]| claim(used, used)), "GET", "/link").await;
+    }
+
+    #[tokio::test]
+    async fn cache() {
+        let app = App(Arc::new([5.into(), 0.into()]), |path, [price, cached]| {
+            if path == "/raise" {
+                price.store(7, SeqCst);
+                cached.store(0, SeqCst);
+                return 0;
+            }
+            let value = price.load(SeqCst);
+            cached.compare_exchange(0, value, SeqCst, SeqCst).err().unwrap_or(value)
+        });
+        send(&app, "GET", "/price").await;
+        send(&app, "PUT", "/raise").await;
+        assert_eq!(send(&app, "GET", "/price").await, 7);
+    }
+
+    #[tokio::test]
+    async fn state_is_checked_between() {
+        let app = App(Arc::default(), |path, [a, b]| if path == "/left" { claim(a, b) } else { claim(b, a) });
+        send(&app, "POST", "/left").await;
+        assert_eq!(app.0[0].load(SeqCst), 1);
+        send(&app, "POST", "/right").await;
+    }
+
+    #[tokio::test]
+    async fn number_is_used_or_equal_by_chance() {
+        let app = App(Arc::default(), |_, _| 1);
+        let id = send(&app, "POST", "/boards").await;
+        send(&app, "POST", &format!("/boards/{id}")).await;
+        send(&app, "POST", "/floors/1").await;
+    }
+}
+
+mod unraced {
+    use super::*;
+
+    async fn send(address: SocketAddr, request: &str) {
+        TcpStream::connect(address).await.unwrap().write_all(request.as_bytes()).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn without_a_handler() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        send(listener.local_addr().unwrap(), "POST /mails HTTP/1.1\r\n\r\n").await;
+    }
+
+    #[tokio::test]
+    async fn with_http2() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        send(listener.local_addr().unwrap(), "PRI * HTTP/2.0\r\n\r\n").await;
+    }
+}
+
 macro_rules! tests {
     ($($module:ident $is_fixed:literal $has_socket:literal,)*) => {$(
         mod $module {

@@ -317,8 +317,13 @@ impl<R: Runner> Racer<'_, R> {
 
     /// Accounts for the writing requests that belong to no pair.
     fn note_unraced(&mut self) {
-        for request in self.requests.iter().filter(|it| it.role == Role::Unhandled) {
-            self.leave_out(&request.name.0, "no handler of the workspace has used shared state for it");
+        for (at, request) in self.requests.iter().enumerate().filter(|(_, it)| it.role == Role::Unhandled) {
+            let name = name_of([&*request.name.0; 2].into_iter());
+            if self.is_accepted(&name, [at; 2]) {
+                self.accept(&name);
+            } else {
+                self.leave_out(&name, "no handler of the workspace has used shared state for it");
+            }
         }
         for (name, why) in obstacles::unraced(&Rc::clone(&self.survey.first), self.requests) {
             let Some(name) = name else {

@@ -32,6 +32,6 @@ async fn the_last_seat_is_sold_once(pool: PgPool) {
 #[sqlx::test]
 async fn a_seat_is_sold(pool: PgPool) {
     sqlx::query("INSERT INTO concerts VALUES (1, 3)").execute(&pool).await.unwrap();
-    let app = tickets::app(pool).layer(delay_testkit::RaceLayer);
+    let app = tickets::app(pool);
     assert_eq!(send(&app, "POST", "/concerts/1/tickets/carol").await, StatusCode::CREATED);
 }

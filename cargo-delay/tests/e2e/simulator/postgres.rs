@@ -103,3 +103,14 @@ fn tests_with_databases_of_their_own_are_sequential_and_their_databases_are_coun
         told.says(&["3 passed (3 sequential)", &format!("the tests created {left} databases and did not drop them")]);
     }
 }
+
+#[test]
+fn a_race_leaves_only_the_databases_that_the_default_schedule_leaves() {
+    let setup = Setup::new();
+    let told = setup.explore("cleans_up --race-requests --samples 1 --max-delays 0 --flavor as-written --without short-io,slow-tasks,cancellation,yields");
+    let kept = setup.count("pg_database WHERE datname LIKE 'kept%'");
+    told.ends_with(0).says(&["requests: 1 pair raced", &format!("the tests created {kept} databases and did not")]);
+    assert_eq!(setup.count("pg_database WHERE datname LIKE 'test%'"), 0);
+    // The server numbers its objects in order, so a missing database would leave a gap.
+    assert_eq!(2 * kept, setup.count("generate_series(16384, (SELECT max(oid)::int FROM pg_database))"));
+}

@@ -144,3 +144,42 @@ fn a_race_of_requests_replays_and_can_be_pinned_or_accepted() {
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\naccept-races = ['POST /likes']\n");
     explore(&project, "30", "::like").says(&["expected two routes"]);
 }
+
+#[test]
+fn reads_race_and_so_do_neighbours_unless_one_uses_a_value_of_the_other() {
+    explore(&project(), "10", "requests::pairs:: --race-requests -v").ends_with(0).says(&[
+        "found in the race of GET /link & GET /link",
+        "found in the race of GET /price & PUT /raise",
+        "found in the race of POST /left & POST /right",
+        "not raced: POST /boards & POST /boards/{id}, because the second request needs the response",
+        "requests: 10 pairs raced, 0 accepted, 1 left out",
+    ]);
+}
+
+#[test]
+fn a_race_without_a_delay_names_its_callers_its_functions_and_its_cause() {
+    explore(&project(), "10", "racy_socket::like --race-requests").ends_with(0).says(&[
+        "and 0 delays",
+        "why: the outcome differs if each call ends before the next one begins",
+        "here:     caller ",
+        "::store in Shop::write, at src/requests.rs",
+    ]);
+}
+
+#[test]
+fn a_test_or_a_run_whose_requests_are_not_raced_is_inconclusive() {
+    let (project, words) = (project(), "without_a_handler --race-requests");
+    explore(&project, "3", "with_http2 --race-requests").ends_with(0).says(&[
+        "OPEN",
+        "uses HTTP/2 or TLS",
+        "RaceLayer",
+    ]);
+    let told = explore(&project, "3", &format!("{words} --message-format json")).ends_with(0);
+    assert!(told.stdout.contains(r#""request-pairs":{"accepted":0,"inconclusive":true,"left-out":1,"raced":0}"#));
+    told.says(&["1 pair left out", "warning: the run is inconclusive"]);
+    let strict = format!("{words} --inconclusive deny");
+    explore(&project, "3", &strict).ends_with(100).says(&["error: the run is inconclusive"]);
+    project
+        .write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\naccept-races = ['POST /mails & POST /mails']");
+    explore(&project, "3", &strict).ends_with(0).says(&["0 pairs raced, 1 accepted"]);
+}

@@ -102,3 +102,21 @@ fn the_test_gets_the_raced_response_that_is_like_its_usual_one() {
         assert!(race.held_response(&scheduler).ends_with(b"fresh"));
     }
 }
+
+#[test]
+fn usual_messages_get_the_ids_of_the_present_execution() {
+    let usual: [&[u8]; 4] = [
+        b"POST /orders/9 HTTP/1.1\r\n\r\n",
+        b"HTTP/1.1 200 OK\r\ncontent-length: 7\r\n\r\norder 9",
+        b"DELETE /orders/9 HTTP/1.1\r\n\r\n",
+        OK,
+    ];
+    for (switch, callers) in [("", 0), (" early-request", 2)] {
+        let (mut scheduler, Devices { mut race, .. }) = start(&format!("rr race-requests{switch} race=0//0|1/"), &[]);
+        scheduler.schedule.usual_messages = usual.map(Text::of_bytes).into();
+        race.begin_exchange(&scheduler, None, POST);
+        assert_eq!(race.hold_request(&mut scheduler), callers);
+        assert!(race.held_response(&scheduler).ends_with(b"content-length: 8\r\n\r\norder 17"));
+        assert_eq!(race.held_request(1).is_some_and(|it| it.bytes.starts_with(b"DELETE /orders/17 ")), callers > 0);
+    }
+}

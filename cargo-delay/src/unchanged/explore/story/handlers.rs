@@ -66,10 +66,14 @@ pub(super) fn find_clients<'a>(
     }
 }
 
-/// Hides what the dependencies do by themselves, if the user's code has lines to show.
+/// Hides what the dependencies do by themselves, if the user's code has lines to show. Beside statements, also hides the joins and
+/// the drops that do not race.
 pub(super) fn hide_plumbing(lines: &mut [Line<'_>]) {
-    if lines.iter().any(|line| line.weight >= Weight::Direct && !line.frames.is_empty()) {
-        for line in lines.iter_mut().filter(|line| line.event.kind.is_operation() && line.frames.is_empty()) {
+    let has_own_lines = lines.iter().any(|line| line.weight >= Weight::Direct && !line.frames.is_empty());
+    let has_statements = lines.iter().any(is_request);
+    for line in lines.iter_mut().filter(|line| has_own_lines && line.event.kind.is_operation() && !line.drops_future) {
+        let is_minor = line.weight == Weight::Context || line.call.is_drop && line.lock.is_none() && !line.races;
+        if line.frames.is_empty() || has_statements && is_minor {
             line.weight = Weight::Hidden;
         }
     }
