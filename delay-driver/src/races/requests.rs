@@ -93,8 +93,10 @@ fn calls_before_boundary(results: &[(impl PartialEq, impl PartialEq)]) -> Option
     of_kind.or_else(of_body).map(|change| change - 1).filter(|before| *before > 0)
 }
 
+/// A copy may end without a response, as when its handler panics in a mock that expects one call.
 fn have_responses(calls: &[Call]) -> bool {
-    !calls.is_empty() && calls.iter().all(|call| call.status == Status::Returned && call.result.0 != NO_RESPONSE)
+    let is_answered = |call: &Call| calls.iter().any(|it| it.request == call.request && it.result.0 != NO_RESPONSE);
+    !calls.is_empty() && calls.iter().all(|call| call.status == Status::Returned && is_answered(call))
 }
 
 /// Whether two threads have met in a `RefCell` of an actix `App`. In production, each worker has a cell of its own.
@@ -152,7 +154,9 @@ impl<R: Runner> Racer<'_, R> {
         let changes = calls.iter().any(|call| alone(call) != alone(&calls[0]));
         let results: Vec<_> =
             calls.iter().map(Observed::kind).zip(self.driver.oracle.masked_responses(calls)).collect();
-        Ok((changes, calls_before_boundary(&results)))
+        // The answer to a read also changes when a background job ends, which is no boundary.
+        let may_be_used_up = self.requests[request].role == Role::Call || calls.iter().any(|it| it.is_refusal);
+        Ok((changes, calls_before_boundary(&results).filter(|_| may_be_used_up)))
     }
 
     /// Runs a `pair` in its own order. Returns the settings with which it can race, or else notes why there are none.
