@@ -59,7 +59,7 @@ pub(super) struct Entry {
     /// With `true`, like `--race-requests`.
     pub(super) race_requests: Option<bool>,
     /// A list of pairs of routes that are not raced, for example `["POST /likes & POST /likes"]`. A segment in braces matches any
-    /// segment.
+    /// segment, and `POST /graphql#like` names one operation of GraphQL or JSON-RPC.
     #[serde(default)]
     pub(super) accept_races: Vec<Pair>,
     /// A list of risks that is added to `--without`. `--deny risks` therefore spares them.
