@@ -287,7 +287,7 @@ fn is_phrase(part: &str) -> bool {
         word.len() <= LETTERS_MAX && consonants.all(|row| row.len() <= CONSONANTS_MAX)
     };
     words.iter().all(is_word)
-        && (words.len() == 1 || 2 * part.len() > 5 * words.len() && words.iter().all(|word| word.len() > 1))
+        && (words.len() <= 1 || 2 * part.len() > 5 * words.len() && words.iter().all(|word| word.len() > 1))
 }
 
 /// The path of a request's `target`, with [`ANY_SEGMENT`] for each segment that does not consist of words.

@@ -124,7 +124,7 @@ mod tests {
             let [a, b] = [first, second].map(|it| Value::of_text(it).rewrite(Lists::Sorted, &mut |_, _| None));
             let found = differences("", &a, &b, &|_, _, _| false);
             assert_eq!(
-                Vec::from_iter(found.iter().map(|it| format!("{} {}", it.path, it.sides.join("|")))),
+                found.iter().map(|it| format!("{} {}", it.path, it.sides.join("|"))).collect::<Vec<_>>(),
                 [expected]
             );
         }

@@ -151,7 +151,7 @@ impl Observations {
                     all.calls.push(Observed { origin, ..Observed::of_call(call) });
                 }
                 Source::Outgoing => {
-                    all.sent.extend(Observed::of_outgoing(call, &mut keys).map(|it| (all.calls.len(), it)))
+                    all.sent.extend(Observed::of_outgoing(call, &mut keys).map(|it| (all.calls.len(), it)));
                 }
                 Source::Input => all.inputs.push(Observed::of_call(call)),
                 Source::Failure => failure = &call.result.0,
