@@ -28,6 +28,7 @@ pub mod incident;
 mod incident_search;
 pub mod minimise;
 pub mod mismatch;
+mod names;
 pub mod neighbour;
 mod oracle;
 pub mod outside;

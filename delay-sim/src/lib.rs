@@ -5,10 +5,12 @@
 //! cargo-delay and its driver use only the public modules and [`SOURCES`].
 
 pub mod access;
+pub mod http;
 pub mod procfs;
 pub mod scenario;
 mod text;
 pub mod wire;
+pub mod words;
 
 // The safe layers. The unit tests compile these.
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]

@@ -4,26 +4,26 @@
 //! with a prefix.
 
 use crate::{
-    scenario::{self, Catalog, Pending},
-    simulator::{delay_sim_begin_request, delay_sim_end_request, delay_sim_hold_request, held_response},
+    held::{Ended, Message, READY_FRAMES_MAX, REQUEST_BODY, RESPONSE_BODY, Sender, hold},
+    simulator::{delay_sim_begin_request, delay_sim_pass_part, delay_sim_reads_ahead},
 };
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, request, response};
 use http_body::{Body, Frame, SizeHint};
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
     fmt::{self, Debug},
-    future, mem,
+    future::{self, Future},
     pin::Pin,
     sync::{Arc, Mutex, PoisonError},
-    task::{Context, Poll},
+    task::{Context, Poll, Waker},
 };
 
 const TRAILER: &str = "delay-trailer-";
 
-/// Lets `cargo delay test --race-requests` race the requests of a service that a test calls with `oneshot`, by HTTP/2 or with tonic.
+/// Lets `cargo delay test --race-requests` race the requests of a tower service. axum's `Router` and HTTP/1 on a socket need no layer.
 ///
-/// Add the layer where the tests build the service, as in `app.layer(RaceLayer)`. In any other run, requests pass through.
+/// Add the layer where the tests build the service, as in `builder.layer(RaceLayer)`. In any other run, requests pass through.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct RaceLayer;
 
@@ -44,6 +44,8 @@ pub struct RaceBody<B: Body> {
     /// The frames that the layer has read ahead.
     frames: VecDeque<Result<Frame<Bytes>, B::Error>>,
     rest: Option<Pin<Box<B>>>,
+    /// The exchange and the part as which the simulator sees the rest.
+    watched: Option<(usize, &'static str)>,
 }
 
 impl<B: Body> Debug for RaceBody<B> {
@@ -56,24 +58,40 @@ impl<B: Body> Unpin for RaceBody<B> {}
 
 impl<B: Body> Default for RaceBody<B> {
     fn default() -> Self {
-        Self { frames: VecDeque::new(), rest: None }
+        Self { frames: VecDeque::new(), rest: None, watched: None }
     }
 }
 
 impl<B: Body<Data = Bytes>> RaceBody<B> {
     fn new(body: B) -> Self {
-        Self { frames: VecDeque::new(), rest: Some(Box::pin(body)) }
+        Self { frames: VecDeque::new(), rest: Some(Box::pin(body)), watched: None }
     }
 
     fn of(Content { data, trailers }: Content) -> Self {
         let data = (!data.is_empty()).then(|| Frame::data(data.into()));
         let trailers = (!trailers.is_empty()).then(|| Frame::trailers(trailers));
-        Self { frames: data.into_iter().chain(trailers).map(Ok).collect(), rest: None }
+        Self { frames: data.into_iter().chain(trailers).map(Ok).collect(), rest: None, watched: None }
     }
 
-    fn poll_read_ahead(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        while let Some(rest) = &mut self.rest {
-            let frame = std::task::ready!(rest.as_mut().poll_frame(context));
+    /// The body that has entered the layer, with the same data.
+    pub(crate) async fn into_original(self) -> Option<B>
+    where
+        B: TryFrom<Vec<u8>>,
+    {
+        read_whole(self).await.data.try_into().ok()
+    }
+
+    fn poll_rest(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
+        let polled = self.rest.as_mut().map_or(Poll::Ready(None), |rest| rest.as_mut().poll_frame(context));
+        if let (Poll::Ready(Some(Ok(frame))), Some((index, part))) = (&polled, self.watched) {
+            delay_sim_pass_part(index, part.into(), frame.data_ref().map_or(&[][..], |data| data).into());
+        }
+        polled
+    }
+
+    fn poll_read_ahead(&mut self, context: &mut Context<'_>, frames_max: usize) -> Poll<()> {
+        while self.rest.is_some() && self.frames.len() < frames_max {
+            let frame = std::task::ready!(self.poll_rest(context));
             self.rest.take_if(|_| !matches!(frame, Some(Ok(_))));
             self.frames.extend(frame);
         }
@@ -93,10 +111,7 @@ impl<B: Body<Data = Bytes>> Body for RaceBody<B> {
     type Error = B::Error;
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
-        match (self.frames.pop_front(), &mut self.rest) {
-            (None, Some(rest)) => rest.as_mut().poll_frame(context),
-            (frame, _) => Poll::Ready(frame),
-        }
+        self.frames.pop_front().map_or_else(|| self.poll_rest(context), |frame| Poll::Ready(Some(frame)))
     }
 
     fn is_end_stream(&self) -> bool {
@@ -120,7 +135,7 @@ struct Content {
 
 async fn read_whole(body: impl Body<Data = Bytes>) -> Content {
     let mut body = RaceBody::new(body);
-    future::poll_fn(|context| body.poll_read_ahead(context)).await;
+    future::poll_fn(|context| body.poll_read_ahead(context, usize::MAX)).await;
     body.content()
 }
 
@@ -140,33 +155,32 @@ fn response_message(head: &response::Parts, content: &Content) -> Vec<u8> {
     message(&format!("HTTP/1.1 {}", head.status), &head.headers, content)
 }
 
-/// Reads what [`response_message`] has written.
-fn parse_response<B: Body<Data = Bytes>>(bytes: &[u8]) -> Option<Response<RaceBody<B>>> {
-    let (head, data) = bytes.split_at(bytes.windows(4).position(|it| it == b"\r\n\r\n")? + 4);
-    let mut lines = head.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(|line| !line.is_empty());
-    let status = StatusCode::from_bytes(lines.next()?.split(|byte| *byte == b' ').nth(1)?).ok()?;
+/// Reads what [`message`] has written after the first line.
+fn parse_fields(message: &Message<'_>) -> Option<(HeaderMap, Content)> {
     let (mut headers, mut trailers) = (HeaderMap::new(), HeaderMap::new());
-    for line in lines {
-        let (name, value) = line.split_at(line.iter().position(|byte| *byte == b':')?);
+    for &(name, value) in &message.headers {
         let (fields, name) =
             name.strip_prefix(TRAILER.as_bytes()).map_or((&mut headers, name), |it| (&mut trailers, it));
-        fields.append(HeaderName::from_bytes(name).ok()?, HeaderValue::from_bytes(value[1..].trim_ascii()).ok()?);
+        fields.append(HeaderName::from_bytes(name).ok()?, HeaderValue::from_bytes(value).ok()?);
     }
-    let mut response = Response::new(RaceBody::of(Content { data: data.to_vec(), trailers }));
-    (*response.status_mut(), *response.headers_mut()) = (status, headers);
+    Some((headers, Content { data: message.body.to_vec(), trailers }))
+}
+
+fn parse_response<B: Body<Data = Bytes>>(message: &Message<'_>) -> Option<Response<RaceBody<B>>> {
+    let (headers, content) = parse_fields(message)?;
+    let mut response = Response::new(RaceBody::of(content));
+    (*response.status_mut(), *response.headers_mut()) = (StatusCode::from_bytes(message.start[1]).ok()?, headers);
     Some(response)
 }
 
-/// Sends a copy of one request to its service. The output is the message of the response, which is empty after an error.
-type Sender = Arc<dyn Fn() -> Pending<'static> + Send + Sync>;
-
-/// The requests that wait for their race, by their indices among those of the test.
-static HELD: Mutex<BTreeMap<usize, Sender>> = Mutex::new(BTreeMap::new());
-
-impl Catalog for BTreeMap<usize, Sender> {
-    fn begin(&self, call: usize) -> Pending<'_> {
-        self[&call]()
-    }
+/// The request gets the extensions of this `head`.
+fn parse_request<B: Body<Data = Bytes>>(
+    message: &Message<'_>,
+    mut head: request::Parts,
+) -> Option<Request<RaceBody<B>>> {
+    let ([method, target], (headers, content)) = (message.start, parse_fields(message)?);
+    (head.method, head.uri, head.headers) = (method.try_into().ok()?, target.try_into().ok()?, headers);
+    Some(Request::from_parts(head, RaceBody::of(content)))
 }
 
 fn sender<S, B, R>(service: S, head: request::Parts, content: Content) -> Sender
@@ -176,27 +190,19 @@ where
     R: Body<Data = Bytes>,
 {
     let service = Mutex::new(service);
-    Arc::new(move || {
+    Arc::new(move |other| {
         let mut service = service.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let request = Request::from_parts(head.clone(), RaceBody::of(content.clone()));
+        let request = match other {
+            Some(message) => parse_request(&message, head.clone()),
+            None => Some(Request::from_parts(head.clone(), RaceBody::of(content.clone()))),
+        };
         Box::pin(async move {
+            let Some(request) = request else { return Vec::new() };
             let Ok(()) = future::poll_fn(|context| service.poll_ready(context)).await else { return Vec::new() };
             let Ok((head, body)) = service.call(request).await.map(Response::into_parts) else { return Vec::new() };
             response_message(&head, &read_whole(body).await)
         })
     })
-}
-
-/// Keeps a request for its race, and runs the race if this is its last request. Returns the response that the test gets.
-async fn hold<R: Body<Data = Bytes>>(index: usize, sender: Sender) -> Response<RaceBody<R>> {
-    let held = || HELD.lock().unwrap_or_else(PoisonError::into_inner);
-    held().insert(index, sender);
-    let callers = delay_sim_hold_request();
-    if callers > 0 {
-        let requests = mem::take(&mut *held());
-        scenario::run_async(&requests, callers).await;
-    }
-    parse_response(&held_response()).expect("the simulator has a response for each request that it holds")
 }
 
 impl<S, B, R> tower_service::Service<Request<B>> for RaceService<S>
@@ -219,28 +225,27 @@ where
         let head = message(&format!("{} {target} HTTP/1.1", request.method()), request.headers(), &Content::default());
         let (mut index, mut is_held) = (0, false);
         let is_watched = delay_sim_begin_request((&head).into(), &mut index, &mut is_held);
+        let watched = is_watched.then_some((index, REQUEST_BODY));
+        let mut request = request.map(|body| RaceBody { watched, ..RaceBody::new(body) });
         if is_held {
             let (service, (head, body)) = (self.0.clone(), request.into_parts());
-            return Box::pin(async move { Ok(hold(index, sender(service, head, read_whole(body).await)).await) });
+            return Box::pin(async move {
+                Ok(hold(index, sender(service, head, read_whole(body).await), parse_response).await)
+            });
         }
-        let (response, ended) = (self.0.call(request.map(RaceBody::new)), is_watched.then(|| Ended(Vec::new())));
+        if is_watched && request.body().size_hint().exact().is_some() && delay_sim_reads_ahead() {
+            _ = request.body_mut().poll_read_ahead(&mut Context::from_waker(Waker::noop()), READY_FRAMES_MAX);
+        }
+        let (response, ended) = (self.0.call(request), is_watched.then(|| Ended(index, Vec::new())));
         Box::pin(async move {
             let (head, mut body) = response.await?.map(RaceBody::new).into_parts();
             if let Some(mut ended) = ended {
-                // A stream may never end, so only the frames that are ready count.
-                _ = future::poll_fn(|context| Poll::Ready(body.poll_read_ahead(context))).await;
-                ended.0 = response_message(&head, &body.content());
+                // A stream may never end, so the frames that are not ready count when the test reads them.
+                _ = future::poll_fn(|context| Poll::Ready(body.poll_read_ahead(context, READY_FRAMES_MAX))).await;
+                ended.1 = response_message(&head, &body.content());
+                body.watched = Some((index, RESPONSE_BODY));
             }
             Ok(Response::from_parts(head, body))
         })
-    }
-}
-
-/// Tells the simulator the response, also if there is none because the request has failed or was dropped.
-struct Ended(Vec<u8>);
-
-impl Drop for Ended {
-    fn drop(&mut self) {
-        delay_sim_end_request((&self.0).into());
     }
 }

@@ -3,8 +3,10 @@
 //! The default schedule of a test runs all calls serially, and reports what can be called. From that, this module makes
 //! *scenarios*, and gives each a search of its own. `serial.rs` judges every execution of a scenario.
 
+mod dependence;
 mod functions;
 mod lists;
+mod obstacles;
 mod requests;
 mod searches;
 
@@ -55,6 +57,7 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) ->
     for name in &driver.oracle.serial_panics {
         races.claims.push(format!("{name} can panic, also in a serial order"));
     }
+    races.claims.extend(driver.oracle.oversized.iter().cloned());
     if !masked.is_empty() {
         races.claims.push(format!("masks on the results of {}", count(masked.len() as u64, "call")));
         races

@@ -143,6 +143,7 @@ impl Transfer<'_> {
             })
         };
         let mut bytes = take(self.sim, wanted)?;
+        self.sim.devices.handlers.receives(self.sim.scheduler, socket, &bytes);
         while wants_all && !bytes.is_empty() && bytes.len() < wanted {
             self.sim.deliver();
             match take(self.sim, wanted - bytes.len()) {
@@ -210,6 +211,7 @@ impl Transfer<'_> {
         let Self { fd, flags, site, .. } = *self;
         let (me, mut release) = (&self.sim.scheduler.kernel.sockets[socket], 0);
         let (host, peer, connection) = (me.host, me.connected_peer(), self.sim.devices.servers.connection_of(socket));
+        self.sim.note_obstacle(connection, bytes);
         let follows_requests = connection.is_none() && self.sim.scheduler.has(Switch::RaceRequests);
         if follows_requests && self.sim.holds_for_race(socket, bytes) {
             return Ok(bytes.len() as isize);
@@ -235,6 +237,8 @@ impl Transfer<'_> {
             let length = sim.scheduler.kernel_now().send_bytes(socket, &bytes[sent..], release)?;
             if follows_requests {
                 sim.devices.race.after_sending(sim.scheduler, socket, &bytes[sent..sent + length]);
+            } else {
+                sim.devices.race.sent_outside(sim.scheduler, socket, &bytes[sent..sent + length]);
             }
             Ok(length)
         })

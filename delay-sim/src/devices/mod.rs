@@ -7,12 +7,14 @@ mod conditions;
 pub(crate) mod disk;
 pub(crate) mod fault_points;
 pub(crate) mod guards;
+pub(crate) mod handlers;
 pub(crate) mod hosts;
 pub(crate) mod incident;
 pub(crate) mod outages;
 pub(crate) mod race;
 pub(crate) mod servers;
 mod sleeps;
+pub(crate) mod sqlite;
 pub(crate) mod tasks;
 #[cfg(test)]
 mod tests;
@@ -27,12 +29,14 @@ use children::Children;
 use conditions::Conditions;
 use fault_points::FaultPoints;
 use guards::Guards;
+use handlers::Handlers;
 use hosts::Hosts;
 use incident::Injector;
 use outages::Outages;
 use race::Race;
 use servers::Servers;
 use sleeps::Sleeps;
+use sqlite::Sqlite;
 use tasks::Tasks;
 use yields::Yields;
 
@@ -49,6 +53,8 @@ pub(crate) struct Devices {
     pub(crate) servers: Servers,
     pub(crate) children: Children,
     pub(crate) race: Race,
+    pub(crate) handlers: Handlers,
+    pub(crate) sqlite: Sqlite,
     pub(crate) conditions: Conditions,
 }
 
@@ -56,7 +62,8 @@ impl Devices {
     pub(crate) fn new(schedule: &Schedule, limits: Limits) -> Self {
         let (tasks, sleeps, yields, hosts, servers, children, conditions) = Default::default();
         let (guards, fault_points) = (Guards::new(schedule, limits), FaultPoints::new(schedule, limits));
-        let race = Race::new(schedule.settings.scenario.clone());
+        let race = Race::new(&schedule.settings);
+        let (handlers, sqlite) = Default::default();
         let (outages, injector) = (Outages::default(), Injector::new(schedule));
         Self {
             tasks,
@@ -70,6 +77,8 @@ impl Devices {
             servers,
             children,
             race,
+            handlers,
+            sqlite,
             conditions,
         }
     }
@@ -82,6 +91,7 @@ impl Devices {
     /// The running process polls a task, or with 0 the future of its `block_on`.
     pub(crate) fn begin_poll(&mut self, scheduler: &mut Scheduler, task: u64) {
         self.guards.polls(scheduler, task);
+        self.handlers.polls(scheduler);
         self.yields.refills_budget(scheduler);
     }
 }

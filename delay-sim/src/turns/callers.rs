@@ -11,6 +11,9 @@ use crate::{
 /// A call that has not returned after this much virtual time is taken to wait for another caller.
 const BLOCKED_AFTER: u64 = 600_000 * MILLISECOND;
 
+/// With [`Tempo::Instant`], the background tasks of the calls get this much time.
+const CATCHING_UP: u64 = 1_000 * MILLISECOND;
+
 /// The thread of one caller of a scenario. Caller 0 makes the calls before and after the race, and releases the racing calls.
 pub(crate) struct Caller<'a> {
     pub(crate) sim: &'a mut Sim,
@@ -49,6 +52,10 @@ impl Caller<'_> {
         if self.sim.devices.race.has_open_call(None) {
             self.sim.end(Fact::Raced, "");
         }
+        if matches!(scenario.serial, Some((_, Tempo::Instant))) {
+            let deadline = self.sim.scheduler.clock.after(CATCHING_UP);
+            self.sim.pause(Wait::Calls, Some(deadline));
+        }
         (scenario.racing_slots().end..scenario.slots().count())
             .for_each(|slot| _ = self.sim.devices.race.release_call(self.sim.scheduler, slot));
     }
@@ -56,6 +63,7 @@ impl Caller<'_> {
     /// Waits until this caller has a call to make, and returns the index of the callable. There is none once the scenario is over.
     pub(crate) fn next_call(&mut self) -> Option<usize> {
         let caller = self.index;
+        self.sim.devices.handlers.is_caller(self.sim.scheduler, caller);
         loop {
             match (self.sim.devices.race.begin_call(self.sim.scheduler, caller), self.sim.devices.race.stage) {
                 (Some(call), _) => return Some(call),

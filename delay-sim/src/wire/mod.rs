@@ -8,6 +8,7 @@ mod facts;
 mod hash;
 pub mod hook;
 mod incident;
+mod library;
 mod reply;
 pub mod revision;
 mod schedule;
@@ -20,6 +21,7 @@ pub use control::{Control, Script};
 pub use facts::{AllowedFault, Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};
+pub use library::LibraryHook;
 pub use reply::{
     Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, ServerExchange, Taken,
     Totals, WITHIN_CALL,

@@ -54,6 +54,11 @@ pub enum Rule {
     PresentWording,
     /// Reports and traces have a timeline of the hosts, and name a task after its node. Before, they knew only tasks.
     Timeline,
+    /// The name of a request has its operation, and hides tokens that consist of letters. Before, it had only the method and the route.
+    RequestNames,
+    /// The test's requests include those beside a long poll, and none from the service's background tasks. Before, a request was
+    /// the test's whenever no other one was open, so the requests had other numbers.
+    RequestSenders,
     /// A crash can lose any unsynced block, length or name. Before, it was [`crash_whole_file`] for each file.
     PowerCuts,
     /// Calls such as `pwrite`, `openat` and `renameat` are steps, also by their numbers. Before, they were passed on.
@@ -65,6 +70,12 @@ pub enum Rule {
     PathSystemCalls,
     /// `mkstemp` and its relatives are steps, and draw their names from the seed. Before, they were passed on.
     TemporaryFiles,
+    /// The hooks in axum and actix-web show their requests to a race. Before, only sockets and `RaceLayer` did.
+    FrameworkRequests,
+    /// The response to a held request has the ids of the present execution. Before, it kept those of the default schedule.
+    PresentValues,
+    /// Events show SQLite's statements, and in a race of requests their callers and functions. Older pins have none of these.
+    HandlerEvents,
     /// A request to a server takes virtual time. Before, it took none, and see [`SHORT_HOLD_DIVISOR`].
     RequestTime,
     /// A delayed child process stays stopped while the test sleeps. Before, it went on.
@@ -77,6 +88,11 @@ impl Rule {
     /// The first revision that has this rule.
     pub(super) fn since(self) -> u32 {
         match self {
+            Self::RequestNames
+            | Self::RequestSenders
+            | Self::FrameworkRequests
+            | Self::PresentValues
+            | Self::HandlerEvents => 5,
             Self::ChildDelays
             | Self::ExactWorkers
             | Self::WorkerHooks

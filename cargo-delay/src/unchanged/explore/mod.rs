@@ -5,6 +5,7 @@
 mod attach;
 mod budget;
 mod connection;
+mod constants;
 mod excused;
 mod finding;
 mod gateway;

@@ -2,7 +2,7 @@
 
 use super::{
     connection::{self, Connection},
-    gateway::Gateway,
+    constants::Constants, gateway::Gateway,
     lookahead::Lookahead,
     sharing,
 };
@@ -46,6 +46,7 @@ pub(super) struct Server<'a> {
     runner: Option<String>,
     pub(super) gateway: Gateway<'a>,
     emitter: &'a Emitter,
+    constants: Constants<'a>,
     started: Instant,
     pub(super) progress: Progress,
     /// The file of the request, which the command removes to ask for an early end.
@@ -102,6 +103,7 @@ impl<'a> Server<'a> {
             runner: job.runner.first().cloned(),
             gateway,
             emitter,
+            constants: Constants::of(&job.binary),
             started: Instant::now(),
             progress: Progress::default(),
             request: None,
@@ -169,6 +171,7 @@ impl Runner for Server<'_> {
             execution = self.execute(schedule, limits)?;
         }
         self.lookahead.take_if(|_| execution.has(Fact::SharesFiles) || execution.has(Fact::OutsideWork));
+        self.gateway.learn_databases(schedule, &execution)?;
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
         progress.executions += 1;
         progress.steps += u64::from(execution.totals.steps);
@@ -188,6 +191,10 @@ impl Runner for Server<'_> {
 
     fn elapsed(&self) -> Duration {
         self.started.elapsed().saturating_sub(self.gateway.waited)
+    }
+
+    fn is_constant(&mut self, word: &str) -> bool {
+        self.constants.contain(word)
     }
 
     fn is_interrupted(&self) -> bool {

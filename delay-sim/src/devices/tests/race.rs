@@ -3,7 +3,7 @@
 use super::start;
 use crate::{
     devices::{Devices, race::Race},
-    scenario::{Form, Role, Status, Text},
+    scenario::{Form, Part, Role, Status, Text},
     scheduler::Scheduler,
     wire::Reply,
 };
@@ -67,7 +67,7 @@ fn only_answered_writes_of_the_test_itself_can_race() {
     let (scheduler, Devices { mut race, .. }) = start("rr race-requests", &[]);
     for (request, response) in [(POST, OK), (GET, OK), (POST, &[])] {
         race.begin_exchange(&scheduler, None, request).unwrap();
-        assert_eq!(race.begin_exchange(&scheduler, None, POST), None, "this request is a handler's");
+        assert_eq!(race.begin_exchange(&scheduler, None, request), None, "this request is a handler's");
         race.end_exchange(&scheduler, response);
     }
     let role = |reply| if let Reply::Callable(callable) = reply { Some(callable.role) } else { None };
@@ -75,15 +75,48 @@ fn only_answered_writes_of_the_test_itself_can_race() {
 }
 
 #[test]
+fn a_write_beside_a_long_poll_can_race_and_a_streamed_body_counts() {
+    let (mut scheduler, Devices { mut race, .. }) = start("rr race-requests", &[]);
+    scheduler.schedule.settings.revision = crate::wire::revision::REVISION;
+    assert_eq!([GET, POST].map(|it| race.begin_exchange(&scheduler, None, it)), [Some((0, false)), Some((1, false))]);
+    for (index, part, bytes) in
+        [(0, Part::Response, CONFLICT), (1, Part::Response, OK), (1, Part::ResponseBody, b"late")]
+    {
+        race.passes_layer(&scheduler, index, part, bytes);
+    }
+    let [Reply::Callable(poll), Reply::Callable(write)] = &race.race_replies(&scheduler)[..] else { panic!() };
+    assert_eq!((poll.response.to_bytes(), write.role), (CONFLICT.to_vec(), Role::Call));
+    assert!(write.response.0.ends_with("late"));
+}
+
+#[test]
 fn the_test_gets_the_raced_response_that_is_like_its_usual_one() {
     let fresh: &[u8] = b"HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nfresh";
     for responses in [[fresh, CONFLICT], [CONFLICT, fresh]] {
         let (mut scheduler, Devices { mut race, .. }) = start("rr race-requests race=0//0|0/", &[]);
-        scheduler.schedule.usual_responses = vec![Text::of_bytes(OK)];
+        scheduler.schedule.usual_messages = vec![Text::of_bytes(POST), Text::of_bytes(OK)];
         assert_eq!(race.begin_exchange(&scheduler, None, POST), Some((0, true)));
         assert_eq!(race.hold_request(&mut scheduler), 2);
         begin_calls(&mut race, &mut scheduler);
         (1..).zip(responses).for_each(|(caller, response)| race.end_call(&mut scheduler, caller, response));
         assert!(race.held_response(&scheduler).ends_with(b"fresh"));
+    }
+}
+
+#[test]
+fn usual_messages_get_the_ids_of_the_present_execution() {
+    let usual: [&[u8]; 4] = [
+        b"POST /orders/9 HTTP/1.1\r\n\r\n",
+        b"HTTP/1.1 200 OK\r\ncontent-length: 7\r\n\r\norder 9",
+        b"DELETE /orders/9 HTTP/1.1\r\n\r\n",
+        OK,
+    ];
+    for (switch, callers) in [("", 0), (" early-request", 2)] {
+        let (mut scheduler, Devices { mut race, .. }) = start(&format!("rr race-requests{switch} race=0//0|1/"), &[]);
+        scheduler.schedule.usual_messages = usual.map(Text::of_bytes).into();
+        race.begin_exchange(&scheduler, None, POST);
+        assert_eq!(race.hold_request(&mut scheduler), callers);
+        assert!(race.held_response(&scheduler).ends_with(b"content-length: 8\r\n\r\norder 17"));
+        assert_eq!(race.held_request(1).is_some_and(|it| it.bytes.starts_with(b"DELETE /orders/17 ")), callers > 0);
     }
 }
