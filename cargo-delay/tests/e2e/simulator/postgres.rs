@@ -38,7 +38,18 @@ impl Setup {
             assert!(Command::new("chown").arg("postgres").arg(setup.directory.path()).status().unwrap().success());
         }
         setup.run("initdb", &["-D", "data", "-U", "postgres", "-A", "trust", "--no-sync"]);
-        setup.run("pg_ctl", &["start", "-D", "data", "-l", "log", "-o", &format!("-h 127.0.0.1 -p {port} -k '' -F")]);
+        setup.run(
+            "pg_ctl",
+            &[
+                "start",
+                "-D",
+                "data",
+                "-l",
+                "log",
+                "-o",
+                &format!("-h 127.0.0.1 -p {port} -k '' -F -c log_statement=ddl"),
+            ],
+        );
         setup
     }
 
@@ -111,6 +122,6 @@ fn a_race_leaves_only_the_databases_that_the_default_schedule_leaves() {
     let kept = setup.count("pg_database WHERE datname LIKE 'kept%'");
     told.ends_with(0).says(&["requests: 1 pair raced", &format!("the tests created {kept} databases and did not")]);
     assert_eq!(setup.count("pg_database WHERE datname LIKE 'test%'"), 0);
-    // The server numbers its objects in order, so a missing database would leave a gap.
-    assert_eq!(2 * kept, setup.count("generate_series(16384, (SELECT max(oid)::int FROM pg_database))"));
+    let log = fs::read_to_string(setup.directory.path().join("log")).unwrap();
+    assert!(log.contains("WITH (FORCE)") && log.matches("CREATE DATABASE kept").count() == kept, "{log}");
 }
