@@ -148,7 +148,7 @@ fn ours_in_tree(options: &[&str]) -> BTreeSet<String> {
 fn the_command_and_deployed_programs_have_no_engine() {
     assert_eq!(
         Vec::from_iter(ours_in_tree(&["--package=cargo-delay"])),
-        ["delay-driver", "delay-formats", "delay-sim"]
+        ["delay-driver", "delay-formats", "delay-sim", "delay-testkit"]
     );
     let deployed = ours_in_tree(&["--package=delay-test", "--no-default-features", "--features=tls,test-util"]);
     assert_eq!(Vec::from_iter(deployed), ["delay-api", "delay-formats", "delay-macros", "delay-test"]);

@@ -117,9 +117,9 @@ fn the_outcome_has_the_end_of_the_test_and_the_requests_of_the_service_but_no_se
     explore(&project(), "10", "requests::outcomes:: --race-requests --deny requests --no-fail-fast -v")
         .ends_with(100)
         .says(&[
+            "the service sends POST /charges/{id}  2 requests        1 request",
             "> then      the test",
             "(likes: 2 != 1)",
-            "the service sends POST /charges/{id}  2 requests        1 request",
             "accept-races = [\"POST /likes#like & POST /likes#like\"]",
             "1 passed",
         ])
@@ -148,10 +148,10 @@ fn a_race_of_requests_replays_and_can_be_pinned_or_accepted() {
 #[test]
 fn reads_race_and_so_do_neighbours_unless_one_uses_a_value_of_the_other() {
     explore(&project(), "10", "requests::pairs:: --race-requests -v").ends_with(0).says(&[
-        "found in the race of GET /link & GET /link",
         "found in the race of GET /price & PUT /raise",
-        "found in the race of POST /left & POST /right",
+        "found in the race of GET /link & GET /link",
         "not raced: POST /boards & POST /boards/{id}, because the second request needs the response",
+        "found in the race of POST /left & POST /right",
         "requests: 10 pairs raced, 0 accepted, 1 left out",
     ]);
 }
@@ -174,7 +174,7 @@ fn a_test_or_a_run_whose_requests_are_not_raced_is_inconclusive() {
         "uses HTTP/2 or TLS",
         "RaceLayer",
     ]);
-    let told = explore(&project, "3", &format!("{words} --message-format json")).ends_with(0);
+    let told = explore(&project, "3", &format!("{words} -v --message-format json")).ends_with(0);
     assert!(told.stdout.contains(r#""request-pairs":{"accepted":0,"inconclusive":true,"left-out":1,"raced":0}"#));
     told.says(&["1 pair left out", "warning: the run is inconclusive"]);
     let strict = format!("{words} --inconclusive deny");
