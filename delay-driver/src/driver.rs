@@ -1,8 +1,8 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
 use crate::{
-    budget::Budget, excuse::SetAside, execution::Execution, fault_counts::FaultCounts, names::name_requests, oracle::Oracle,
-    outside::Outside, signature::KnownFailures,
+    budget::Budget, excuse::SetAside, execution::Execution, fault_counts::FaultCounts, names::name_requests,
+    oracle::Oracle, outside::Outside, signature::KnownFailures,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{

@@ -41,7 +41,7 @@ impl<'a> Transfer<'a> {
 
 impl Transfer<'_> {
     fn has_short_io(&self) -> bool {
-        !self.sim.scheduler.has(Switch::NoShortIo) && !self.sim.scheduler.is_incident()
+        !self.sim.scheduler.has(Switch::NoShortIo) && !self.sim.scheduler.is_incident
     }
 
     /// The buffer to use instead of those of `message`, if the schedule moves fewer than the `available` bytes.

@@ -83,7 +83,7 @@ impl FaultPoints {
         before: Before,
     ) -> Option<usize> {
         let host = scheduler.disk_host();
-        if !scheduler.may_deviate_with(Fault::Crash) || !hosts.may_crash(scheduler, host) {
+        if !scheduler.budgets.may_deviate_with(Fault::Crash) || !hosts.may_crash(scheduler, host) {
             return None;
         }
         let text = format!("crashes with {}", hosts.nodes[host - 1]);
@@ -135,7 +135,7 @@ impl FaultPoints {
         outcomes: usize,
     ) -> Option<usize> {
         // The search with forced yields is short, and others have tried the errors.
-        if !scheduler.may_deviate_with(Fault::IoError) || scheduler.has(Switch::Yields) {
+        if !scheduler.budgets.may_deviate_with(Fault::IoError) || scheduler.has(Switch::Yields) {
             return None;
         }
         let line = scheduler.user_site(site).own.into();

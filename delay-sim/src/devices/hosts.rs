@@ -70,7 +70,7 @@ impl Hosts {
     pub(crate) fn partition(&mut self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) -> Option<u64> {
         let pair = (from.min(to), from.max(to));
         if from != to
-            && scheduler.may_deviate_with(Fault::Partition)
+            && scheduler.budgets.may_deviate_with(Fault::Partition)
             && let (length, words) = partition_length(scheduler)
             && scheduler.choose_fault(Fault::Partition, site, &[&format!("is cut off from its peer for {words}")]) > 0
         {
@@ -82,7 +82,7 @@ impl Hosts {
     /// Lets the schedule cut the link over which `from` is about to send, in that direction or in both. The kernel applies the cut.
     pub(crate) fn offer_partial_partition(&self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) {
         if from == to
-            || !scheduler.may_deviate_with(Fault::PartialPartition)
+            || !scheduler.budgets.may_deviate_with(Fault::PartialPartition)
             || scheduler.kernel_now().cut_until(from, to).is_some()
         {
             return;

@@ -6,7 +6,7 @@
 use super::hosts::Hosts;
 use crate::{
     kernel::{Barrier, Link},
-    scheduler::{Scheduler, Wait},
+    scheduler::{Scheduler, Wait, queue::Turn},
     wire::{Act, Kind, Site},
 };
 use std::collections::BTreeMap;
@@ -151,6 +151,9 @@ impl Outages {
         }
         scheduler.kernel_now().links.jitter = jitter;
         scheduler.kernel.set_barriers(barriers);
-        scheduler.set_paused_hosts(paused);
+        scheduler.paused_hosts = paused;
+        for process in std::mem::take(&mut scheduler.suspended) {
+            scheduler.enqueue(process, Turn::Ranked);
+        }
     }
 }

@@ -40,7 +40,7 @@ pub(super) fn on_atomic<T: Into<u128>>(
     let is_refcount = call.purpose == Some(Code::Refcount);
     let kind = match usage(is_refcount) {
         // A light execution has to notice the same spins.
-        Use::Read if sim.scheduler.is_incident() => Kind::Read,
+        Use::Read if sim.scheduler.is_incident => Kind::Read,
         // With two left, another task may be about to drop the other one.
         _ if is_refcount && !(verb == Verb::Subtract && peek() <= 2) => Kind::Count,
         Use::Read => Kind::Read,

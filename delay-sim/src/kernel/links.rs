@@ -2,7 +2,7 @@
 //!
 //! A cut stops a packet at its sender. A packet that has left arrives after the link's latency, whatever happens to the link.
 
-use super::{Kernel, tcp::Segment, udp::Addressed};
+use super::{Kernel, ports::Endpoint};
 use crate::wire::{MILLISECOND, mix};
 use std::collections::BTreeMap;
 
@@ -19,6 +19,37 @@ pub(crate) enum Barrier {
     Hold,
     /// Nothing passes, and datagrams are lost.
     Cut,
+}
+
+pub(super) enum Segment {
+    Bytes(Vec<u8>),
+    Fin,
+    Reset,
+}
+
+impl Segment {
+    pub(super) fn bytes(&self) -> &[u8] {
+        if let Self::Bytes(bytes) = self { bytes } else { &[] }
+    }
+
+    pub(super) fn length(&self) -> usize {
+        self.bytes().len()
+    }
+
+    /// The timeline has a reset only as the failure that the reset causes.
+    pub(super) fn is_recorded(&self) -> bool {
+        !matches!(self, Self::Reset)
+    }
+}
+
+/// A datagram that has not arrived yet.
+pub(super) struct Addressed {
+    pub(super) from: Endpoint,
+    pub(super) to: Endpoint,
+    pub(super) bytes: Vec<u8>,
+    pub(super) class: i32,
+    /// Its index in the timeline, if there is one.
+    pub(super) index: usize,
 }
 
 pub(super) enum Packet {

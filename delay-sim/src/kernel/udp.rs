@@ -2,7 +2,7 @@
 
 use super::{
     ERR, IN, Kernel, Object,
-    links::{Barrier, Packet},
+    links::{Addressed, Barrier, Packet},
     ports::Endpoint,
 };
 use crate::wire::Fate;
@@ -20,16 +20,6 @@ pub(crate) struct Datagram {
     /// The type of service, with the bits for congestion.
     pub(crate) class: i32,
     pub(crate) time: u64,
-}
-
-/// A datagram that has not arrived yet.
-pub(super) struct Addressed {
-    from: Endpoint,
-    to: Endpoint,
-    bytes: Vec<u8>,
-    class: i32,
-    /// Its index in the timeline, if there is one.
-    index: usize,
 }
 
 impl Kernel {

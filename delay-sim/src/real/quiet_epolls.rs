@@ -31,7 +31,7 @@ impl QuietEpolls {
         }
         // SAFETY: it gets as many entries as there are.
         let ready = unsafe { libc::poll(asked.as_mut_ptr(), asked.len() as libc::nfds_t, 0) };
-        if ready >= 0 && scheduler.is_incident() {
+        if ready >= 0 && scheduler.is_incident {
             let quiet = asked.iter().filter(|it| it.revents == 0 && scheduler.kernel.object(it.fd).is_some());
             self.0.extend(quiet.map(|it| (it.fd.cast_unsigned(), it.events)));
         }

@@ -24,7 +24,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> Vec<R
     let of_entry =
         |entry: &Entry| mix(entry.step.into(), u64::from(entry.site.caller) << 32 | u64::from(entry.process));
     let is_in_any_execution = |entry: &&Entry| !entry.kind.is_narration();
-    let digest = if scheduler.is_incident() {
+    let digest = if scheduler.is_incident {
         scheduler.turns_digest
     } else {
         scheduler.history.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix)

@@ -15,7 +15,7 @@ pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &
     let talks = |it: &Activity| {
         matches!(it.act, Act::Send | Act::Failure) && (hosts.is_node(it.host) || hosts.is_node(it.peer))
     };
-    if scheduler.is_incident() || timeline.activities.iter().any(talks) {
+    if scheduler.is_incident || timeline.activities.iter().any(talks) {
         let names = (0..=hosts.nodes.len()).map(|host| Text(hosts.name(host).to_owned()).to_string() + "\t");
         scheduler.facts.set(Fact::Hosts, names.collect());
         replies.extend(timeline.activities.into_iter().map(Reply::Activity));

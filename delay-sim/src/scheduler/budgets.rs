@@ -1,6 +1,6 @@
 //! How many faults of each kind an execution may still have.
 
-use crate::wire::{AllowedFault, Fault};
+use crate::wire::{AllowedFault, Fault, Settings, Switch};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What the test has passed to `limit_outages`, in milliseconds.
@@ -19,13 +19,28 @@ pub(crate) struct Budgets {
     pub(crate) applicable: BTreeSet<Fault>,
     spent: Vec<Fault>,
     pub(crate) outage_limits: Option<OutageLimits>,
+    allows_unstated_outages: bool,
+    /// A schedule with an incident has no deviations.
+    allows_deviations: bool,
 }
 
 impl Budgets {
-    pub(super) fn new(faults: &[(Fault, u32)]) -> Self {
-        let left: BTreeMap<_, _> = faults.iter().copied().collect();
+    pub(super) fn new(settings: &Settings) -> Self {
+        let left: BTreeMap<_, _> = settings.faults.iter().copied().collect();
         let allowed = left.iter().filter(|(_, most)| **most > 0).map(|(fault, _)| (*fault, false)).collect();
-        Self { left, allowed, ..Self::default() }
+        let (allows_unstated_outages, allows_deviations) =
+            (!settings.has(Switch::NoOutages), settings.incident.is_none());
+        Self { left, allowed, allows_unstated_outages, allows_deviations, ..Self::default() }
+    }
+
+    /// Whether a random incident may have outages.
+    pub(crate) fn allows_outages(&self) -> bool {
+        self.allows_unstated_outages || self.outage_limits.is_some()
+    }
+
+    /// Whether a deviation may inject `fault`.
+    pub(crate) fn may_deviate_with(&self, fault: Fault) -> bool {
+        self.allows_deviations && self.has_left(fault)
     }
 
     /// Whether the test was allowed `fault`, also if that budget is spent.

@@ -23,15 +23,11 @@ pub(super) fn is_light(schedule: &Schedule, limits: Limits) -> bool {
 }
 
 impl Scheduler {
-    pub(crate) fn is_incident(&self) -> bool {
-        self.schedule.settings.incident.is_some()
-    }
-
     /// A step that the search is not told of. Returns whether the running process has to let others run first.
     #[inline]
     pub(super) fn point_without_site(&mut self, kind: Kind, address: usize) -> bool {
         self.count_step(address);
-        if self.delays.has_passed && self.is_incident() {
+        if self.delays.has_passed && self.is_incident {
             self.enqueue(self.current, Turn::Next);
             self.me().is_delayed = true;
             return true;

@@ -179,6 +179,7 @@ pub(crate) struct Scheduler {
     pub(crate) limits: Limits,
     /// See `light.rs`.
     pub(crate) is_light: bool,
+    pub(crate) is_incident: bool,
     /// A hash of the process and the step of each turn.
     pub(crate) turns_digest: u64,
     pub(crate) processes: Vec<Process>,
@@ -194,9 +195,9 @@ pub(crate) struct Scheduler {
     kinds: Table<u32, u32>,
     pub(crate) queue: Queue,
     blocked: Vec<Blocked>,
-    paused_hosts: Vec<usize>,
+    pub(crate) paused_hosts: Vec<usize>,
     /// The processes of those hosts that would be ready.
-    suspended: Vec<usize>,
+    pub(crate) suspended: Vec<usize>,
     /// When the next fault of an incident begins or ends.
     pub(crate) alarm: Option<u64>,
     pub(crate) delays: Delays,
@@ -216,9 +217,10 @@ impl Scheduler {
         Self {
             queue: Queue::new(schedule.settings.explorer),
             delays: Delays { sweep: Sweep::new(&schedule.sweep), ..Delays::default() },
-            budgets: Budgets::new(&schedule.settings.faults),
+            budgets: Budgets::new(&schedule.settings),
             workloads: Workloads::new(&schedule.settings),
             history: History::new(functions),
+            is_incident: schedule.settings.incident.is_some(),
             is_light: light::is_light(&schedule, limits),
             turns_digest: 0,
             processes: vec![Process::default()],
@@ -298,7 +300,7 @@ impl Scheduler {
 
     pub(crate) fn enqueue(&mut self, process: usize, turn: Turn) {
         let Process { hash, steps, turns, has_crashed, .. } = self.processes[process];
-        let nth = if self.is_incident() { turns } else { steps };
+        let nth = if self.is_incident { turns } else { steps };
         if process != self.current {
             self.history.log.hand_over();
         }
@@ -399,7 +401,7 @@ impl Scheduler {
         self.history.log.last_step = None;
         self.expire();
         let mut next = pick(self)?;
-        while self.is_paused(next) {
+        while self.paused_hosts.contains(&self.processes[next].host) {
             self.suspended.push(next);
             next = pick(self)?;
         }
@@ -441,22 +443,6 @@ impl Scheduler {
     /// The host whose crash can undo the changes that the running process makes to files.
     pub(crate) fn disk_host(&self) -> usize {
         self.workloads.disk_host(self.processes[self.current].host)
-    }
-
-    pub(crate) fn is_paused(&self, process: usize) -> bool {
-        self.paused_hosts.contains(&self.processes[process].host)
-    }
-
-    pub(crate) fn set_paused_hosts(&mut self, hosts: Vec<usize>) {
-        self.paused_hosts = hosts;
-        for process in std::mem::take(&mut self.suspended) {
-            self.enqueue(process, Turn::Ranked);
-        }
-    }
-
-    /// Whether a random incident may have outages.
-    pub(crate) fn allows_outages(&self) -> bool {
-        !self.has(Switch::NoOutages) || self.budgets.outage_limits.is_some()
     }
 
     /// The processes of `host` never run again.

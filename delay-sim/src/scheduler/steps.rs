@@ -50,7 +50,7 @@ impl Spin {
 impl Scheduler {
     pub(super) fn count_step(&mut self, address: usize) {
         self.steps += 1;
-        self.clock.tick(address > SOCKETS && self.is_incident());
+        self.clock.tick(address > SOCKETS && self.is_incident);
         self.watch_body();
     }
 
@@ -217,20 +217,7 @@ impl Scheduler {
             self.enqueue(self.current, Turn::Delayed);
             return true;
         }
-        self.queue.is_time_to_look(self.steps) && self.has_kept_others_waiting()
-    }
-
-    /// Puts the running process back in the queue, if another is starving or the kernel has news.
-    #[cold]
-    fn has_kept_others_waiting(&mut self) -> bool {
-        self.expire();
-        let starving = self.queue.promote_starving(self.steps);
-        let is_starving = starving.inspect(|process| self.processes[*process].favours = FAVOURS).is_some();
-        let is_preempted = is_starving || self.has_kernel_news();
-        if is_preempted {
-            self.enqueue(self.current, if is_starving { Turn::Next } else { Turn::First });
-        }
-        is_preempted
+        self.queue.is_time_to_look(self.steps) && has_kept_others_waiting(self)
     }
 
     /// Returns 0, or the number from 1 of one of the `outcomes`.
@@ -253,14 +240,9 @@ impl Scheduler {
         alternative
     }
 
-    /// Whether a deviation may inject `fault`. A schedule with an incident has no deviations.
-    pub(crate) fn may_deviate_with(&self, fault: Fault) -> bool {
-        self.budgets.has_left(fault) && self.schedule.settings.incident.is_none()
-    }
-
     /// As [`Self::choose`], while the budget for `fault` lasts.
     pub(crate) fn choose_fault(&mut self, fault: Fault, site: Site, outcomes: &[&str]) -> u32 {
-        if !self.may_deviate_with(fault) {
+        if !self.budgets.may_deviate_with(fault) {
             return 0;
         }
         self.budgets.applicable.insert(fault);
@@ -284,4 +266,17 @@ impl Scheduler {
         self.me().site = before;
         alternative
     }
+}
+
+/// Puts the running process back in the queue, if another is starving or the kernel has news.
+#[cold]
+fn has_kept_others_waiting(scheduler: &mut Scheduler) -> bool {
+    scheduler.expire();
+    let starving = scheduler.queue.promote_starving(scheduler.steps);
+    let is_starving = starving.inspect(|process| scheduler.processes[*process].favours = FAVOURS).is_some();
+    let is_preempted = is_starving || scheduler.has_kernel_news();
+    if is_preempted {
+        scheduler.enqueue(scheduler.current, if is_starving { Turn::Next } else { Turn::First });
+    }
+    is_preempted
 }

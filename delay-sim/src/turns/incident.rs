@@ -55,7 +55,8 @@ impl<'a> Faults<'a> {
 
     /// If the host of the running process is paused or has crashed, lets others run until it resumes.
     pub(crate) fn stop_with_host(&mut self) {
-        if self.sim.scheduler.me().has_crashed || self.sim.scheduler.is_paused(self.sim.scheduler.current) {
+        let host = self.sim.scheduler.me().host;
+        if self.sim.scheduler.me().has_crashed || self.sim.scheduler.paused_hosts.contains(&host) {
             self.sim.scheduler.enqueue(self.sim.scheduler.current, Turn::Ranked);
             self.sim.switch();
         }

@@ -21,7 +21,7 @@ impl Sim {
         if call.purpose != Some(Code::Parking) {
             let is_seen = call.site.caller != 0 && !(call.is_logging && self.scheduler.passes_over(kind));
             self.point(kind, is_seen.then_some(call.site), address);
-        } else if self.scheduler.is_incident() {
+        } else if self.scheduler.is_incident {
             self.point(kind, None, address);
         }
     }

@@ -2,7 +2,8 @@
 
 use super::{
     connection::{self, Connection},
-    constants::Constants, gateway::Gateway,
+    constants::Constants,
+    gateway::Gateway,
     lookahead::Lookahead,
     sharing,
 };

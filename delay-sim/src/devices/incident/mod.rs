@@ -27,7 +27,7 @@ fn millisecond(scheduler: &Scheduler) -> u64 {
 
 /// Whether a random incident may have one more `fault`.
 fn may_inject(scheduler: &Scheduler, fault: Fault) -> bool {
-    scheduler.budgets.has_left(fault) && (fault.can_be_instant() || scheduler.allows_outages())
+    scheduler.budgets.has_left(fault) && (fault.can_be_instant() || scheduler.budgets.allows_outages())
 }
 
 pub(crate) struct Injector {

@@ -55,7 +55,7 @@ impl Shapes<'_> {
         let most = self.scheduler.budgets.outage_limits.map_or(usual, |limits| limits.latency);
         let amount = self.random.pick([0, most.min(usual).div_ceil(4), most])?.try_into().unwrap_or(u32::MAX);
         let latency = Injection { amount, lasts: self.long_duration(), ..self.at_this_call(Disruption::Latency) };
-        (amount > 0 && self.scheduler.allows_outages()).then_some(latency)
+        (amount > 0 && self.scheduler.budgets.allows_outages()).then_some(latency)
     }
 
     pub(super) fn long_duration(&self) -> u64 {
@@ -76,7 +76,7 @@ impl Shapes<'_> {
             self.long_duration(),
         ];
         let weights = match (fault, phase) {
-            _ if fault == Fault::Drop || !self.scheduler.allows_outages() => return 0,
+            _ if fault == Fault::Drop || !self.scheduler.budgets.allows_outages() => return 0,
             _ if std::mem::take(&mut self.sample.is_long) => [0, 0, 0, 0, 0, 1],
             (_, Phase::Start) => [0, 0, 0, 0, 1, 1],
             (Fault::Duplicate, _) => [4, 1, 1, 1, 1, 0],
@@ -89,7 +89,8 @@ impl Shapes<'_> {
     }
 
     pub(super) fn injection(&mut self, fault: Fault, phase: Phase) -> Injection {
-        let (Occasion { host, call, focus, at, .. }, is_harsh) = (self.occasion, self.scheduler.allows_outages());
+        let (Occasion { host, call, focus, at, .. }, is_harsh) =
+            (self.occasion, self.scheduler.budgets.allows_outages());
         let disruption = match (fault, self.random.below(2) == 0) {
             (Fault::Drop, true) if matches!(call, Call::Connect(_)) => Disruption::NoAnswer,
             (Fault::Drop | Fault::IoError, _) => Disruption::Drop,

@@ -7,7 +7,7 @@ pub(super) mod power_cuts;
 
 use super::{
     ANY, Due, HUP, IN, Kernel, OUT, Object, Socket,
-    links::{Link, Packet, UNTIL_LIFTED},
+    links::{Link, Packet, Segment, UNTIL_LIFTED},
     ports::Endpoint,
 };
 use crate::wire::Fate;
@@ -41,27 +41,6 @@ pub(crate) enum Answer {
     Usual,
     Refusal,
     Silence,
-}
-
-pub(super) enum Segment {
-    Bytes(Vec<u8>),
-    Fin,
-    Reset,
-}
-
-impl Segment {
-    fn bytes(&self) -> &[u8] {
-        if let Self::Bytes(bytes) = self { bytes } else { &[] }
-    }
-
-    fn length(&self) -> usize {
-        self.bytes().len()
-    }
-
-    /// The timeline has a reset only as the failure that the reset causes.
-    fn is_recorded(&self) -> bool {
-        !matches!(self, Self::Reset)
-    }
 }
 
 #[derive(Default)]

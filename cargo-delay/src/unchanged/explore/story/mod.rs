@@ -125,7 +125,7 @@ impl<'a> Story<'a> {
         let mut stories = (0..=panics.len()).flat_map(|usual| [story(usual, true), story(usual, uses_server)]);
         let is_titled = |story: &Self| story.has_title(title, str::to_owned);
         let story = stories.find(is_titled).unwrap_or_else(|| story(0, uses_server || has_servers));
-        Self { shows_bytes: !uses_server && !has_servers, ..story }
+        Self { shows_bytes: !uses_server && !has_servers && !execution.races_requests(), ..story }
     }
 
     /// What this story has in common with those of other tests that fail for the same reason: the lines of its deviations, and that of
