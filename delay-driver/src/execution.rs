@@ -1,6 +1,6 @@
 //! What the simulator reports of one schedule, and whether that is a pass or a failure.
 
-use crate::{mismatch::Mismatch, oracle::observed::Observations};
+use crate::{mismatch::Mismatch, outcome::observed::Observations};
 use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable, Source},

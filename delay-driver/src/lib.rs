@@ -31,6 +31,7 @@ pub mod mismatch;
 mod names;
 pub mod neighbour;
 mod oracle;
+mod outcome;
 pub mod outside;
 pub mod phases;
 pub mod races;

@@ -2,7 +2,7 @@
 //!
 //! Invariant: a name is the same in every run, and holds no token. Traces and the settings file hold these names.
 
-use crate::{execution::Execution, oracle::operations::Operation};
+use crate::{execution::Execution, outcome::operations::Operation};
 use delay_sim::{
     http::Message,
     scenario::{ANY_SEGMENT, CALLER, REQUESTS, Role, Source, Text},

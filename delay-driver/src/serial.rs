@@ -8,9 +8,9 @@ use crate::{
     execution::{Execution, Failure, Outcome},
     oracle::{
         Oracle, RUNS_MAX, SerialRun,
-        observed::{Ending, Observations},
         orders::{ORDERS_MAX, possible_orders},
     },
+    outcome::observed::{Ending, Observations},
 };
 use delay_sim::{
     scenario::{FAILS, PANICS, REQUESTS, Scenario, Source, Status, Tempo, Text},

@@ -38,6 +38,10 @@ fn a_layer_keeps_the_methods_that_it_adds_to_a_lower_type() {
     for source in &sources {
         let defined = ["struct", "enum"].into_iter().flat_map(|keyword| items(source, keyword));
         types.extend(defined.map(|(name, _)| (layer(source), name)));
+        for record in source.code.split("record! {").skip(1) {
+            let header = record.lines().map(str::trim).find(|line| line.ends_with('{'));
+            types.extend(header.and_then(|line| line.split(' ').next()).map(|name| (layer(source), name)));
+        }
     }
     for source in &sources {
         for (name, body) in items(source, "impl") {

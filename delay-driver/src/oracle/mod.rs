@@ -3,14 +3,14 @@
 mod comparison;
 mod differences;
 mod masks;
-mod messages;
 mod numbers;
-pub(crate) mod observed;
-pub(crate) mod operations;
 pub(crate) mod orders;
-pub(crate) mod values;
 
-use crate::{execution::Execution, mismatch::Mismatch};
+use crate::{
+    execution::Execution,
+    mismatch::Mismatch,
+    outcome::{observed, values},
+};
 use comparison::{Comparison, Pair, RacingNumbers};
 use delay_sim::{
     scenario::{Callable, Scenario, Status, Tempo},

@@ -8,7 +8,7 @@ use super::searches::default_schedule;
 use crate::{
     driver::{Driver, Runner},
     execution::Execution,
-    oracle::values::is_id,
+    outcome::values::is_id,
 };
 use delay_sim::{
     http::Message,

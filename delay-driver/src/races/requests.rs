@@ -14,7 +14,7 @@ use crate::{
     execution::{Execution, Outcome},
     minimise::Finding,
     names::OPERATION_SEPARATOR,
-    oracle::observed::Observed,
+    outcome::observed::Observed,
     risk::Risk,
     search::{Pass, Searched, find_bounded_failure, find_failure},
     survey::{Stop, Survey},

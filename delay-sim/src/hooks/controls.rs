@@ -15,7 +15,7 @@ extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
     let (request, text) = (request.as_str(), text.as_str());
     Sim::enter().is_some_and(|mut sim| match request.parse() {
         Ok(request) => sim.hear_test(request, text),
-        Err(_) => request.parse().is_ok_and(|hook| sim.hear_library(hook, text)),
+        Err(_) => request.parse().is_ok_and(|hook| super::libraries::hear_library(&mut sim, hook, text)),
     })
 }
 

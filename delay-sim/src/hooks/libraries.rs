@@ -8,35 +8,33 @@ use crate::{
     wire::{Fact, LibraryHook, Rule, Switch},
 };
 
-impl Sim {
-    pub(super) fn hear_library(&mut self, hook: LibraryHook, text: &str) -> bool {
-        let (first, rest) = text.split_once(' ').unwrap_or_default();
-        match hook {
-            LibraryHook::GetsRequest => {
-                return self.scheduler.follows(Rule::FrameworkRequests)
-                    && self.scheduler.has(Switch::RaceRequests)
-                    && !self.devices.handlers.serves_socket(self.scheduler);
-            }
-            LibraryHook::CannotRace => {
-                if let Ok(obstacle) = first.parse()
-                    && self.devices.race.awaits_request(self.scheduler)
-                {
-                    obstacles::note_request(self.scheduler, rest.as_bytes(), obstacle);
-                }
-            }
-            LibraryHook::Oneshot => {
-                if self.scheduler.has(Switch::RaceRequests) && frames::is_called_by_own_code() {
-                    obstacles::note_hidden(self.scheduler, Obstacle::Oneshot);
-                }
-            }
-            LibraryHook::SharesApp => {
-                self.scheduler.facts.learn(Fact::SharesApp, "");
-                return !self.scheduler.has(Switch::AsWritten);
-            }
-            LibraryHook::HandsOver => self.devices.handlers.hands_over(self.scheduler, text),
-            LibraryHook::WantsStatements => return Sqlite::is_logged(self.scheduler),
-            LibraryHook::Statement => self.devices.sqlite.executes(self.scheduler, first, frames::site().own, rest),
+pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool {
+    let (first, rest) = text.split_once(' ').unwrap_or_default();
+    match hook {
+        LibraryHook::GetsRequest => {
+            return sim.scheduler.follows(Rule::FrameworkRequests)
+                && sim.scheduler.has(Switch::RaceRequests)
+                && !sim.devices.handlers.serves_socket(sim.scheduler);
         }
-        true
+        LibraryHook::CannotRace => {
+            if let Ok(obstacle) = first.parse()
+                && sim.devices.race.awaits_request(sim.scheduler)
+            {
+                obstacles::note_request(sim.scheduler, rest.as_bytes(), obstacle);
+            }
+        }
+        LibraryHook::Oneshot => {
+            if sim.scheduler.has(Switch::RaceRequests) && frames::is_called_by_own_code() {
+                obstacles::note_hidden(sim.scheduler, Obstacle::Oneshot);
+            }
+        }
+        LibraryHook::SharesApp => {
+            sim.scheduler.facts.learn(Fact::SharesApp, "");
+            return !sim.scheduler.has(Switch::AsWritten);
+        }
+        LibraryHook::HandsOver => sim.devices.handlers.hands_over(sim.scheduler, text),
+        LibraryHook::WantsStatements => return Sqlite::is_logged(sim.scheduler),
+        LibraryHook::Statement => sim.devices.sqlite.executes(sim.scheduler, first, frames::site().own, rest),
     }
+    true
 }

@@ -76,6 +76,11 @@ pub(crate) struct Links {
 }
 
 impl Links {
+    /// If `link` is held or cut at the time `now`: until when.
+    pub(super) fn held_until(&self, link: Link, now: u64) -> Option<u64> {
+        self.barrier(link).map(|_| UNTIL_LIFTED).or(self.cuts.get(&link).copied().filter(|heals| *heals > now))
+    }
+
     /// Nothing passes from one host to the other until the time `heals`.
     pub(crate) fn cut(&mut self, from: usize, to: usize, heals: u64) {
         self.cuts.insert((from, to), heals);

@@ -79,32 +79,12 @@ impl Sim {
             unsafe { libc::raise(libc::SIGTRAP) };
         }
         if let Some(site) = site {
-            self.follow_site(kind, site, address);
+            follow_site(self, kind, site, address);
         }
         if self.scheduler.point(kind, site, address) {
             self.switch();
             self.scheduler.go_on();
         }
-    }
-
-    /// Keeps track of where the running process is in the program, at a step with this `site`.
-    #[inline(never)]
-    fn follow_site(&mut self, kind: Kind, site: Site, address: usize) {
-        if kind.is_operation() && site.caller != 0 {
-            self.keep_stack();
-        }
-        if site.own == 0 || kind == Kind::Count {
-            return;
-        }
-        if self.devices.guards.follows_calls() {
-            if site.own != self.scheduler.me().site.own
-                && let Some(stack) = frames::stack_hash()
-            {
-                self.devices.guards.calls(self.scheduler, site.own, stack, frames::own_calls());
-            }
-            self.devices.guards.uses_word(self.scheduler, kind, site, address);
-        }
-        self.follow_for_io_errors(site);
     }
 
     /// In a narrated execution, notes the present stack for the next events.
@@ -142,4 +122,24 @@ impl Sim {
         self.scheduler.facts.learn(Fact::DoesNotWait, "");
         self.end(Fact::Deadlock, "")
     }
+}
+
+/// Keeps track of where the running process is in the program, at a step with this `site`.
+#[inline(never)]
+fn follow_site(sim: &mut Sim, kind: Kind, site: Site, address: usize) {
+    if kind.is_operation() && site.caller != 0 {
+        sim.keep_stack();
+    }
+    if site.own == 0 || kind == Kind::Count {
+        return;
+    }
+    if sim.devices.guards.follows_calls() {
+        if site.own != sim.scheduler.me().site.own
+            && let Some(stack) = frames::stack_hash()
+        {
+            sim.devices.guards.calls(sim.scheduler, site.own, stack, frames::own_calls());
+        }
+        sim.devices.guards.uses_word(sim.scheduler, kind, site, address);
+    }
+    sim.follow_for_io_errors(site);
 }

@@ -88,11 +88,6 @@ impl Rule {
     /// The first revision that has this rule.
     pub(super) fn since(self) -> u32 {
         match self {
-            Self::RequestNames
-            | Self::RequestSenders
-            | Self::FrameworkRequests
-            | Self::PresentValues
-            | Self::HandlerEvents => 5,
             Self::ChildDelays
             | Self::ExactWorkers
             | Self::WorkerHooks
@@ -109,7 +104,13 @@ impl Rule {
             | Self::TemporaryFiles
             | Self::RequestTime
             | Self::LateChildren => 4,
-            Self::Timeline | Self::EndAfterPanic => 5,
+            Self::Timeline
+            | Self::EndAfterPanic
+            | Self::RequestNames
+            | Self::RequestSenders
+            | Self::FrameworkRequests
+            | Self::PresentValues
+            | Self::HandlerEvents => 5,
         }
     }
 }

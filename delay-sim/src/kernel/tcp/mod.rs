@@ -326,14 +326,10 @@ impl Kernel {
         (self.sockets[socket].host, self.sockets[other].host)
     }
 
-    fn held_until(&self, from: usize, to: usize) -> Option<u64> {
-        self.links.barrier((from, to)).map(|_| UNTIL_LIFTED).or(self.cut_until(from, to))
-    }
-
     /// Notes that a socket sends a segment. If a partial partition holds the segment back: until when.
     fn meet_cut(&mut self, socket: usize) -> Option<u64> {
         let (here, there) = self.hosts(socket);
-        self.held_until(here, there).or_else(|| {
+        self.links.held_until((here, there), self.now).or_else(|| {
             let (heals, stream) = (self.cut_until(there, here)?, self.stream(socket));
             let (previous, other) = (mem::replace(&mut stream.unacknowledged_until, heals), stream.other);
             // A closed socket answers with a reset, which cannot pass the cut either.
@@ -358,7 +354,7 @@ impl Kernel {
 
     pub(super) fn flush(&mut self, socket: usize) {
         let (here, there) = self.hosts(socket);
-        if let Some(heals) = self.held_until(here, there) {
+        if let Some(heals) = self.links.held_until((here, there), self.now) {
             return self.agenda.extend((heals != UNTIL_LIFTED).then_some((heals, Due::Release(socket))));
         }
         for segment in mem::take(&mut self.stream(socket).held) {

@@ -7,10 +7,10 @@ use std::{fmt, iter::Peekable, str::Chars};
 const DEPTH_MAX: usize = 64;
 
 /// A shorter word may be equal in two places by chance.
-pub(super) const ID_LENGTH_MIN: usize = 16;
+pub(crate) const ID_LENGTH_MIN: usize = 16;
 
 /// Ends the path of the keys of a map.
-pub(super) const KEYS: &str = " key";
+pub(crate) const KEYS: &str = " key";
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Value {
@@ -25,16 +25,16 @@ pub(crate) enum Value {
 
 /// Where a word is.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'a> {
+pub(crate) struct Place<'a> {
     /// The keys that lead there, and positions where there is no key. All items of a list have the same path.
-    pub(super) path: &'a str,
+    pub(crate) path: &'a str,
     /// The order of the groups around it is ignored.
-    pub(super) is_in_set: bool,
+    pub(crate) is_in_set: bool,
 }
 
 /// Whether the order of a list counts.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lists {
+pub(crate) enum Lists {
     Ordered,
     Sorted,
 }
@@ -46,12 +46,12 @@ pub(crate) fn is_id(word: &str) -> bool {
 }
 
 /// A key as a path has it. The key of a map may be a token.
-pub(super) fn shown_key(key: &str) -> &str {
+pub(crate) fn shown_key(key: &str) -> &str {
     if is_id(key) { "*" } else { key.trim_matches('"') }
 }
 
 /// The innermost key of a path.
-pub(super) fn last_key(path: &str) -> &str {
+pub(crate) fn last_key(path: &str) -> &str {
     path.rsplit('.').next().unwrap_or_default()
 }
 
@@ -124,11 +124,11 @@ impl Default for Value {
 }
 
 impl Value {
-    pub(super) fn of_text(text: &str) -> Self {
+    pub(crate) fn of_text(text: &str) -> Self {
         read_items(&mut text.chars().peekable(), None, 0).pop().unwrap_or_default()
     }
 
-    pub(super) fn of_json(json: &Json) -> Self {
+    pub(crate) fn of_json(json: &Json) -> Self {
         match json {
             Json::Array(items) => Self::Group('[', items.iter().map(Self::of_json).collect()),
             Json::Object(fields) => Self::map(fields.iter().map(|(key, value)| (key, Self::of_json(value)))),
@@ -136,15 +136,15 @@ impl Value {
         }
     }
 
-    pub(super) fn map(fields: impl IntoIterator<Item = (impl Into<String>, Self)>) -> Self {
+    pub(crate) fn map(fields: impl IntoIterator<Item = (impl Into<String>, Self)>) -> Self {
         Self::Group('{', fields.into_iter().map(|(key, value)| Self::Field(key.into(), Box::new(value))).collect())
     }
 
-    pub(super) fn items(&self) -> &[Self] {
+    pub(crate) fn items(&self) -> &[Self] {
         if let Self::Group(_, items) = self { items } else { &[] }
     }
 
-    pub(super) fn field(&self, name: &str) -> Option<&Self> {
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
         self.items().iter().find_map(|item| match item {
             Self::Field(key, value) if key == name => Some(&**value),
             _ => None,
@@ -152,7 +152,7 @@ impl Value {
     }
 
     /// This value with its maps sorted, and with the words and keys that `replace` gives.
-    pub(super) fn rewrite(&self, lists: Lists, replace: &mut dyn FnMut(Place<'_>, &str) -> Option<String>) -> Self {
+    pub(crate) fn rewrite(&self, lists: Lists, replace: &mut dyn FnMut(Place<'_>, &str) -> Option<String>) -> Self {
         self.rewrite_at(Place { path: "", is_in_set: false }, lists, replace)
     }
 

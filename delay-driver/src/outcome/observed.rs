@@ -12,7 +12,7 @@ use delay_sim::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const PASSES: &str = "passes";
+pub(crate) const PASSES: &str = "passes";
 
 /// The codes of gRPC that stand for a 4xx.
 const GRPC_REFUSALS: [&str; 9] = ["3", "5", "6", "7", "8", "9", "10", "11", "16"];
@@ -22,13 +22,13 @@ const GRPC_REFUSALS: [&str; 9] = ["3", "5", "6", "7", "8", "9", "10", "11", "16"
 pub(crate) struct Observed {
     pub(crate) name: String,
     /// Tells the calls of one name apart: the index of a raced request, and the number of a later read after that request.
-    pub(super) origin: (usize, usize),
+    pub(crate) origin: (usize, usize),
     /// What is never masked, such as the status of a response or the place of an assertion.
     pub(crate) head: String,
     pub(crate) value: Value,
     pub(crate) is_refusal: bool,
-    pub(super) only_reads: bool,
-    pub(super) is_oversized: bool,
+    pub(crate) only_reads: bool,
+    pub(crate) is_oversized: bool,
 }
 
 /// How the test has ended after a race of its requests.
@@ -47,8 +47,8 @@ pub struct Observations {
     /// The writing requests of the service, each with the number of calls that had begun.
     sent: Vec<(usize, Observed)>,
     /// What else the test has got. It may differ, and then explains another ending.
-    pub(super) inputs: Vec<Observed>,
-    pub(super) ending: Option<Observed>,
+    pub(crate) inputs: Vec<Observed>,
+    pub(crate) ending: Option<Observed>,
 }
 
 impl Observed {
@@ -161,7 +161,7 @@ impl Observations {
     }
 
     /// For each route to which the service has written here or in the `other` run: the list of its requests during the first `calls`.
-    pub(super) fn sent_beside(&self, other: &Self, calls: usize) -> Vec<Observed> {
+    pub(crate) fn sent_beside(&self, other: &Self, calls: usize) -> Vec<Observed> {
         let mut routes: BTreeMap<_, _> =
             self.sent.iter().chain(&other.sent).map(|(_, it)| (&it.name, Vec::new())).collect();
         for (_, request) in self.sent.iter().filter(|(begun, _)| *begun <= calls) {
@@ -175,7 +175,7 @@ impl Observations {
         routes.into_iter().map(list).collect()
     }
 
-    pub(super) fn parts(&self) -> Vec<Observed> {
+    pub(crate) fn parts(&self) -> Vec<Observed> {
         let sent = self.sent_beside(self, usize::MAX);
         self.calls.iter().chain(&self.inputs).chain(&self.ending).cloned().chain(sent).collect()
     }
