@@ -4,10 +4,14 @@ use super::{
     differences::{Difference, differences, unshared},
     masks::Masks,
     numbers::{Leeway, Numbers},
-    observed::{Observations, Observed, PASSES},
-    values::Value,
 };
-use crate::mismatch::Row;
+use crate::{
+    mismatch::Row,
+    outcome::{
+        observed::{Observations, Observed, PASSES},
+        values::Value,
+    },
+};
 use delay_formats::numbers::count;
 use delay_sim::scenario::{REQUESTS, Scenario};
 

@@ -3,8 +3,8 @@
 //! A masked value becomes `*`. A masked id becomes its number by first appearance, so it still shows whether two calls have got the
 //! same id. In a list without an order no id appears first, so there an id only shows how often it occurs.
 
-use super::{
-    numbers::Leeway,
+use super::numbers::Leeway;
+use crate::outcome::{
     observed::{Observations, Observed},
     values::{ID_LENGTH_MIN, KEYS, Lists, Value, is_id},
 };

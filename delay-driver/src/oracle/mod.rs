@@ -9,7 +9,7 @@ pub(crate) mod orders;
 use crate::{
     execution::Execution,
     mismatch::Mismatch,
-    outcome::{observed, values},
+    outcome::{observed::Observed, values::Value},
 };
 use comparison::{Comparison, Pair, RacingNumbers};
 use delay_sim::{
@@ -18,14 +18,12 @@ use delay_sim::{
 };
 use masks::Masks;
 use numbers::{Leeway, Numbers};
-use observed::Observed;
 use orders::keeps_precedence;
 use std::{
     collections::{BTreeSet, HashSet},
     hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     rc::Rc,
 };
-use values::Value;
 
 /// An outcome that depends on the seed needs serial runs of its own, so a long search would otherwise keep more and more of them.
 pub(crate) const RUNS_MAX: usize = 4_096;

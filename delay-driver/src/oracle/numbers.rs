@@ -7,7 +7,7 @@
 //!
 //! For both kinds it still counts which numbers are equal. A gap only raises a number, so no lost update passes for one.
 
-use super::{
+use crate::outcome::{
     observed::Observed,
     values::{KEYS, Lists, last_key},
 };
