@@ -4,7 +4,6 @@ use super::slice::Slice;
 use crate::{
     devices::{fault_points::Before, hosts::NodeEnd, incident::Injector},
     machine::frames,
-    real::files::raise_descriptor_limit,
     scheduler::{Wait, budgets::OutageLimits},
     turns::{Sim, crashes::Node},
     wire::{Control, Fact, Fault, Kind, parse_fault},
@@ -41,8 +40,7 @@ impl Sim {
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
             (Control::AddNode, None) => {
-                // Real nodes would each have a limit of their own.
-                raise_descriptor_limit();
+                self.files.make_room_for_node();
                 self.scheduler.facts.learn(Fact::HasNodes, "");
                 self.devices.hosts.nodes.push(text.to_owned());
                 self.devices.outages.apply(self.scheduler, &self.devices.hosts);

@@ -11,8 +11,8 @@
 //! Atomic operations take no virtual time in an incident, unless the program stays busy. So an edit that only adds or removes such
 //! operations leaves the times of all messages as they are.
 
-use super::{Scheduler, queue::Turn};
-use crate::wire::{Kind, Limits, Schedule, Switch};
+use super::Scheduler;
+use crate::wire::{Limits, Schedule, Switch};
 
 /// Whether an execution can do without the sites of its steps.
 pub(super) fn is_light(schedule: &Schedule, limits: Limits) -> bool {
@@ -25,17 +25,5 @@ pub(super) fn is_light(schedule: &Schedule, limits: Limits) -> bool {
 impl Scheduler {
     pub(crate) fn is_incident(&self) -> bool {
         self.schedule.settings.incident.is_some()
-    }
-
-    /// A step that the search is not told of. Returns whether the running process has to let others run first.
-    #[inline]
-    pub(super) fn point_without_site(&mut self, kind: Kind, address: usize) -> bool {
-        self.count_step(address);
-        if self.delays.has_passed && self.is_incident() {
-            self.enqueue(self.current, Turn::Next);
-            self.me().is_delayed = true;
-            return true;
-        }
-        self.is_preempted(kind, address)
     }
 }

@@ -48,7 +48,7 @@ impl Spin {
 }
 
 impl Scheduler {
-    pub(super) fn count_step(&mut self, address: usize) {
+    fn count_step(&mut self, address: usize) {
         self.steps += 1;
         self.clock.tick(address > SOCKETS && self.is_incident());
         self.watch_body();
@@ -110,16 +110,16 @@ impl Scheduler {
 
     /// The running process is about to touch `address`. Returns whether it has to let others run first.
     /// A step without a site is the runtime's own, and the search is not told of it.
-    #[inline]
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
-        match site {
-            Some(site) if !self.is_light => self.point_at(kind, site, address),
-            _ => self.point_without_site(kind, address),
-        }
-    }
-
-    #[inline(never)]
-    fn point_at(&mut self, kind: Kind, site: Site, address: usize) -> bool {
+        let Some(site) = site.filter(|_| !self.is_light) else {
+            self.count_step(address);
+            if self.delays.has_passed && self.is_incident() {
+                self.enqueue(self.current, Turn::Next);
+                self.me().is_delayed = true;
+                return true;
+            }
+            return self.is_preempted(kind, address);
+        };
         let may_stall = self.has(Switch::RealTime) && self.deadlines().next().is_some();
         let alternatives = match may_stall {
             // Other searches have tried the delays.
@@ -210,19 +210,16 @@ impl Scheduler {
 
     /// No real scheduler lets a busy process keep others from running for ever.
     #[inline]
-    pub(super) fn is_preempted(&mut self, kind: Kind, address: usize) -> bool {
+    fn is_preempted(&mut self, kind: Kind, address: usize) -> bool {
         let rounds = self.me().spin.after(kind, address);
         if rounds > 0 {
             self.clock.spin(rounds);
             self.enqueue(self.current, Turn::Delayed);
             return true;
         }
-        self.queue.is_time_to_look(self.steps) && self.has_kept_others_waiting()
-    }
-
-    /// Puts the running process back in the queue, if another is starving or the kernel has news.
-    #[cold]
-    fn has_kept_others_waiting(&mut self) -> bool {
+        if !self.queue.is_time_to_look(self.steps) {
+            return false;
+        }
         self.expire();
         let starving = self.queue.promote_starving(self.steps);
         let is_starving = starving.inspect(|process| self.processes[*process].favours = FAVOURS).is_some();

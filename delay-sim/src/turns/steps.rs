@@ -78,25 +78,12 @@ impl Sim {
             // SAFETY: it has no preconditions.
             unsafe { libc::raise(libc::SIGTRAP) };
         }
-        if let Some(site) = site {
-            self.follow_site(kind, site, address);
-        }
-        if self.scheduler.point(kind, site, address) {
-            self.switch();
-            self.scheduler.go_on();
-        }
-    }
-
-    /// Keeps track of where the running process is in the program, at a step with this `site`.
-    #[inline(never)]
-    fn follow_site(&mut self, kind: Kind, site: Site, address: usize) {
-        if kind.is_operation() && site.caller != 0 {
+        if kind.is_operation() && site.is_some_and(|site| site.caller != 0) {
             self.keep_stack();
         }
-        if site.own == 0 || kind == Kind::Count {
-            return;
-        }
-        if self.devices.guards.follows_calls() {
+        if let Some(site) =
+            site.filter(|site| site.own != 0 && kind != Kind::Count && self.devices.guards.follows_calls())
+        {
             if site.own != self.scheduler.me().site.own
                 && let Some(stack) = frames::stack_hash()
             {
@@ -104,7 +91,13 @@ impl Sim {
             }
             self.devices.guards.uses_word(self.scheduler, kind, site, address);
         }
-        self.follow_for_io_errors(site);
+        if let Some(site) = site.filter(|site| site.own != 0 && kind != Kind::Count) {
+            self.follow_for_io_errors(site);
+        }
+        if self.scheduler.point(kind, site, address) {
+            self.switch();
+            self.scheduler.go_on();
+        }
     }
 
     /// In a narrated execution, notes the present stack for the next events.

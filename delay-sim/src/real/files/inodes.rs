@@ -28,6 +28,7 @@ pub(crate) struct Inodes {
     /// Opened with `O_PATH`. An inode's number is not reused while it has a handle.
     handles: BTreeMap<Inode, File>,
     needed: usize,
+    is_limit_raised: bool,
 }
 
 /// A path that leads to the inode of `fd`, whatever has become of its name.
@@ -39,7 +40,7 @@ fn open_handle(path: &Path, flags: i32) -> io::Result<File> {
     File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)
 }
 
-pub(crate) fn raise_descriptor_limit() {
+fn raise_descriptor_limit() {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: both calls get a pointer to a local.
     unsafe {
@@ -51,12 +52,18 @@ pub(crate) fn raise_descriptor_limit() {
 }
 
 impl Inodes {
+    pub(super) fn raise_limit_once(&mut self) {
+        if !std::mem::replace(&mut self.is_limit_raised, true) {
+            raise_descriptor_limit();
+        }
+    }
+
     fn keep(&mut self, handle: File) -> io::Result<Inode> {
         let metadata = handle.metadata()?;
         let inode = (metadata.dev(), metadata.ino());
         self.handles.entry(inode).or_insert(handle);
         if self.handles.len() == HANDLES_WITHIN_LIMIT {
-            raise_descriptor_limit();
+            self.raise_limit_once();
         }
         Ok(inode)
     }

@@ -25,7 +25,7 @@ use crate::{
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
-pub(crate) use inodes::{descriptor_path, raise_descriptor_limit};
+pub(crate) use inodes::descriptor_path;
 use libc::c_char;
 use locks::Locks;
 use std::{
@@ -111,6 +111,11 @@ impl Files {
         let (locks, owners, inodes, mappings, obstacles, full, deferred_crash) = Default::default();
         let disk = Disk::new(settings.follows(Rule::StrictDisk));
         Self { disk, locks, owners, inodes, mappings, obstacles, full, deferred_crash }
+    }
+
+    /// A real node would have its own limit on descriptors.
+    pub(crate) fn make_room_for_node(&mut self) {
+        self.inodes.raise_limit_once();
     }
 
     pub(crate) fn records(&self, scheduler: &Scheduler) -> bool {
