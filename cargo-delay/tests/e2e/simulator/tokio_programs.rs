@@ -112,10 +112,10 @@ fn a_node_that_starts_later_is_no_outside_server() {
 #[test]
 fn histories_are_checked_for_linearizability() {
     explore("200", "histories:: --no-fail-fast").ends_with(100).says(&[
-        "1 passed, 1 inconclusive, 2 failed",
         "not linearizable: Read of bob returned Value(0); allowed: Value(1) or Value(2)",
         "Write(1), abandoned",
         "its history is too large to check: too many calls are pending at once",
+        "1 passed (1 sequential), 1 inconclusive, 2 failed",
     ]);
 }
 
