@@ -153,7 +153,7 @@ impl<'a> Wording<'a> {
             Act::Sync => format!("syncs {}", names(&parts.iter().map(|it| it.text.0.clone()).collect::<Vec<_>>())),
             Act::Loss if parts.len() > 1 => format!("loses {} unsynced changes, wholly or in part", parts.len()),
             Act::Loss => format!("loses {text}"),
-            Act::Timer => "times out".to_owned(),
+            Act::Timer => "has a call time out".to_owned(),
             Act::Start => format!("{host} starts again"),
             Act::Explore => "the set-up ends".to_owned(),
             Act::Crash | Act::Outage | Act::Recovery => text.clone(),
