@@ -191,7 +191,8 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         if dep_info.is_some() && links(&words) {
             File::open(directory.join(SIMULATOR_LOCK)).map_or(Ok(()), |lock| lock.lock_shared())?;
         }
-        if is_library && dep_info.is_some() && !is_optimised(&words) {
+        let is_test = words.iter().any(|word| word == "--test");
+        if (is_library || is_test) && dep_info.is_some() && !is_optimised(&words) {
             if hot_value.is_none() && !is_local(&words) && is_hot_from_the_start(&words, directory)? {
                 hot_value = Some(optimise::HOT.to_owned());
             }

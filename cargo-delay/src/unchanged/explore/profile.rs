@@ -19,7 +19,7 @@ const SHARE_DIVISOR: usize = 10;
 const OUTSIDE_WORK_PER_SAMPLE: u64 = 16_000;
 
 /// From this many steps on, a cluster runs out of time before it has had its random incidents. Optimising tokio and the test's package
-/// takes about a minute once, and gives half as many incidents again.
+/// takes about a minute once, and nearly doubles the number of incidents.
 const CLUSTER_STEPS_MIN: u32 = 20_000;
 
 /// A user who sets a shorter budget wants a quick answer.
@@ -33,7 +33,7 @@ impl Session<'_> {
             (!first.candidates.is_empty() || first.has(Fact::HasTasks)) && self.driver.budget.samples.is_none();
         let Some(optimised) = self.job.optimised.as_ref().filter(|_| needs_many) else { return Ok(false) };
         let mut hot = self.hot_dependencies(first)?;
-        hot.extend(hot_in_incidents(first, self.driver.budget.time, &self.job.package));
+        hot.extend(hot_in_incidents(first, self.driver.budget.time, [&self.job.package, &self.job.krate]));
         hot.retain(|krate| !optimised.crates.contains(krate));
         fs::create_dir_all(&optimised.list)?;
         hot.iter().try_for_each(|krate| fs::write(optimised.list.join(krate), ""))?;
@@ -58,11 +58,12 @@ impl Session<'_> {
     }
 }
 
-/// The crates to optimise for the random incidents of a test in `package`, to which the user has given this `time`.
-fn hot_in_incidents(first: &Execution, time: Option<Duration>, package: &str) -> Vec<String> {
+/// The crates to optimise for the random incidents of a test to which the user has given this `time`.
+/// `own` names its package and its crate, which has the instances of the generic code that the test uses.
+fn hot_in_incidents(first: &Execution, time: Option<Duration>, own: [&str; 2]) -> Vec<String> {
     let is_long = first.totals.steps >= CLUSTER_STEPS_MIN && time.is_none_or(|time| time >= CLUSTER_TIME_MIN);
     let pays = is_long && first.has(Fact::HasNodes) && random_incidents::applies(first);
-    if pays { vec!["tokio".to_owned(), package.replace('-', "_")] } else { Vec::new() }
+    ["mio", "tokio"].into_iter().chain(own).filter(|_| pays).map(|name| name.replace('-', "_")).collect()
 }
 
 #[cfg(test)]
@@ -76,9 +77,9 @@ mod tests {
             let mut first =
                 Execution { facts: facts.iter().map(|fact| (*fact, String::new())).collect(), ..Execution::default() };
             first.totals.steps = steps;
-            hot_in_incidents(&first, time, "my-raft")
+            hot_in_incidents(&first, time, ["my-raft", "cluster"])
         };
-        assert_eq!(hot(&cluster, 50_000, None), ["tokio", "my_raft"]);
+        assert_eq!(hot(&cluster, 50_000, None), ["mio", "tokio", "my_raft", "cluster"]);
         assert!(hot(&cluster, 5_000, None).is_empty());
         assert!(hot(&cluster, 50_000, Some(Duration::from_secs(1))).is_empty());
         assert!(hot(&cluster[1..], 50_000, None).is_empty());
