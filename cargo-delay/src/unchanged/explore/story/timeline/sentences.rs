@@ -107,7 +107,7 @@ impl<'a> Wording<'a> {
                 (Fate::Arrived, _) if last == first.time => String::new(),
                 (Fate::Arrived, _) if group.iter().any(|it| it.arrival < last) => format!(" (arrives by {last} ms)"),
                 (Fate::Arrived, _) => format!(" (arrives at {last} ms)"),
-                (Fate::Pending, true) => " (held)".to_owned(),
+                (Fate::Pending, true) => " (held until the end)".to_owned(),
                 (Fate::Pending, _) => " (still on its way)".to_owned(),
                 (Fate::Lost, true) => " (held, then lost)".to_owned(),
                 (Fate::Lost, _) => " (lost)".to_owned(),
@@ -121,7 +121,7 @@ impl<'a> Wording<'a> {
     fn change(&self, change: &Activity, is_synced: bool) -> String {
         let text = match change.text.0.strip_prefix("the write of ").and_then(|rest| rest.split_once(" at ")) {
             Some((_, target)) => format!("writes {} at {target}", self.payload(&[change])),
-            None => format!("makes {}", change.text.0),
+            None => with_verb(&change.text.0),
         };
         match change.fate {
             Fate::Lost => text + " (not synced, and lost later)",
@@ -173,5 +173,23 @@ impl<'a> Wording<'a> {
             [Activity { time, .. }] => format!("{text}; again at {time} ms"),
             [.., Activity { time, .. }] => format!("{text}; {} more times until {time} ms", repeats.len()),
         }
+    }
+}
+
+/// Turns the simulator's `noun` for a change of a file into what a node does.
+fn with_verb(noun: &str) -> String {
+    let verbs = [("creation", "creates"), ("removal", "removes"), ("rename", "renames"), ("truncation", "truncates")];
+    let phrase = |(action, verb)| Some(format!("{verb} {}", noun.strip_prefix(&format!("the {action} of "))?));
+    verbs.into_iter().find_map(phrase).unwrap_or_else(|| format!("makes {noun}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_of_a_file_is_told_with_a_verb() {
+        assert_eq!(with_verb("the rename of `a` to `b`"), "renames `a` to `b`");
+        assert_eq!(with_verb("a store to the map of `a`"), "makes a store to the map of `a`");
     }
 }
