@@ -143,7 +143,9 @@ impl Pair<'_> {
         let mut leeway = numbers.leeway(&parts[0], &parts[1], has_loser);
         let slots = self.scenario.slots().count() - self.skipped.len();
         let has_same_numbers = leeway.renamed.iter().all(|(call, ..)| *call >= slots);
-        if !has_same_numbers && racing_numbers == RacingNumbers::Same {
+        if racing_numbers == RacingNumbers::Renamed {
+            leeway.swapped = numbers.swapped(self.sides.map(|side| &side.calls[self.scenario.racing_slots()]));
+        } else if !has_same_numbers {
             leeway.renamed.clear();
         }
         let values = parts.each_ref().map(|parts| self.masks.apply_loosely(parts.iter().copied(), &leeway));

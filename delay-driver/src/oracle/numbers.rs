@@ -3,9 +3,10 @@
 //! | kind | in the serial runs | in the race |
 //! |---|---|---|
 //! | a sequence | a raced route returns numbers that rise by one, or each new item of a list has the next number | the numbers may be swapped or have a gap |
-//! | a counter of requests | it moves by one with each request, in a header or also where nothing was written | any numbers |
+//! | a counter of requests | it takes the same step with each request, in a header or also where nothing was written | any numbers |
+//! | a ticket | the first racing request gets the lower one in every order, whatever its route and the number's format | the tickets may be swapped |
 //!
-//! For both kinds it still counts which numbers are equal. A gap only raises a number, so no lost update passes for one.
+//! For all kinds it still counts which numbers are equal. A gap only raises a number, so no lost update passes for one.
 
 use crate::outcome::{
     observed::Observed,
@@ -31,6 +32,8 @@ struct Number {
 pub(super) struct Numbers {
     sequences: BTreeSet<Field>,
     counters: BTreeSet<Field>,
+    /// By their keys, since a result and an error may have a ticket at different paths.
+    tickets: BTreeSet<String>,
 }
 
 /// How the numbers of a race may differ from those of one serial run.
@@ -40,6 +43,8 @@ pub(super) struct Leeway {
     ids: BTreeSet<Field>,
     /// The call that has returned a number of a sequence, the key of that number, and its values in the race and in the serial run.
     pub(super) renamed: Vec<(usize, String, [u64; 2])>,
+    /// The key of a ticket, and its words in the race and in the serial run.
+    pub(super) swapped: Vec<(String, [String; 2])>,
 }
 
 /// The text before the number at the end of `word`, and that number.
@@ -92,28 +97,58 @@ fn is_listed_sequence(runs: &[&[Number]]) -> bool {
 
 /// The fields that count the `calls` of one run, from the first racing call on.
 fn counters(calls: &[&Observed]) -> Vec<Field> {
-    let mut paths = BTreeMap::<String, BTreeMap<usize, i128>>::new();
+    let mut paths = BTreeMap::<String, BTreeMap<usize, (i128, bool)>>::new();
     for ((_, path), numbers) in numbers(calls.iter().copied()).into_iter().filter(|((_, path), _)| !is_listed(path)) {
+        let signed = |it: &Number| it.word.parse().unwrap_or(it.value.into());
         paths
             .entry(path)
             .or_default()
-            .extend(numbers.iter().filter_map(|it| Some((it.call, it.word.parse::<i64>().ok()?.into()))));
+            .extend(numbers.iter().map(|it| (it.call, (signed(it), it.word.parse::<i128>().is_err()))));
     }
     let mut found = Vec::new();
     for (path, values) in paths {
-        let Some(step @ (1 | -1)) = values.get(&0).zip(values.get(&1)).map(|(first, second)| second - first) else {
+        let Some((&(first, is_text), &(second, _))) = values.get(&0).zip(values.get(&1)) else { continue };
+        let step = second - first;
+        // Any two numbers have a difference, so a step other than a plain 1 has to repeat.
+        let repeats = step != 0 && values.get(&2).is_some_and(|(third, _)| third - second == step);
+        if !repeats && (step.abs() != 1 || is_text) {
             continue;
-        };
+        }
         // Only the last of a series of polls is known, so a header may have moved further.
         let is_header = !path.starts_with(".body");
         let goes_on = |moved: i128| moved == step || is_header && moved.signum() == step;
-        let steps = values.values().zip(values.values().skip(1)).take_while(|(a, b)| goes_on(*b - *a)).count();
+        let steps = values.values().zip(values.values().skip(1)).take_while(|(a, b)| goes_on(b.0 - a.0)).count();
         let counted = || values.keys().take(steps + 1).map(|call| calls[*call]);
         if is_header || counted().skip(1).any(|call| call.is_refusal || call.only_reads) {
             found.extend(counted().map(|call| (call.name.clone(), path.clone())));
         }
     }
     found
+}
+
+/// By key, the numbers of which each of these `calls` has one. A number is hexadecimal, or ends a word.
+fn shared_numbers<'a>(calls: impl ExactSizeIterator<Item = &'a Observed>) -> BTreeMap<String, Vec<String>> {
+    let (count, mut found) = (calls.len(), BTreeMap::<String, (Vec<usize>, Vec<String>)>::new());
+    for (call, observed) in calls.enumerate() {
+        observed.value.rewrite(Lists::Ordered, &mut |place, word| {
+            let is_number = split(word).is_some() || u128::from_str_radix(word.trim_matches('"'), 16).is_ok();
+            if is_number && !is_listed(place.path) {
+                found.entry(last_key(place.path).to_owned()).or_default().extend([(call, word.to_owned())]);
+            }
+            None
+        });
+    }
+    let shared = found.into_iter().filter(|(_, (calls, _))| calls.iter().copied().eq(0..count));
+    shared.map(|(key, (_, words))| (key, words)).collect()
+}
+
+/// The keys of the tickets. Each of the `orders` has its racing calls, as they happened.
+fn tickets<'a>(orders: impl Iterator<Item = &'a [&'a Observed]>) -> BTreeSet<String> {
+    let all: Vec<_> = orders.map(|calls| shared_numbers(calls.iter().copied())).collect();
+    let is_ticket = |(key, words): &(&String, &Vec<String>)| {
+        words.is_sorted_by(|a, b| (a.len(), a) < (b.len(), b)) && all.iter().all(|it| it.get(*key) == Some(words))
+    };
+    all.iter().take(1).flatten().filter(is_ticket).map(|(key, _)| key.clone()).collect()
 }
 
 impl Numbers {
@@ -134,13 +169,23 @@ impl Numbers {
         let whole = runs.iter().filter(|(_, racing)| racing.len() > 1);
         Self {
             sequences: fields.into_iter().filter(is_sequence).cloned().collect(),
+            tickets: tickets(whole.clone().map(|(parts, racing)| &parts[racing.clone()])),
             counters: whole.flat_map(|(parts, racing)| counters(&parts[racing.start..])).collect(),
         }
     }
 
+    /// The tickets that the racing calls have in the race and in a serial run, where both `sides` have the same ones.
+    pub(super) fn swapped(&self, sides: [&[Observed]; 2]) -> Vec<(String, [String; 2])> {
+        let [mut raced, mut serial] = sides.map(|calls| shared_numbers(calls.iter()));
+        let both = self.tickets.iter().filter_map(|key| Some((key, raced.remove(key)?, serial.remove(key)?)));
+        both.filter(|(_, raced, serial)| BTreeSet::from_iter(raced) == BTreeSet::from_iter(serial))
+            .flat_map(|(key, raced, serial)| raced.into_iter().zip(serial).map(|words| (key.clone(), words.into())))
+            .collect()
+    }
+
     /// `has_loser` says that a racing request may have drawn a number without using it.
     pub(super) fn leeway(&self, raced: &[&Observed], serial: &[&Observed], has_loser: bool) -> Leeway {
-        let mut leeway = Leeway { ids: self.counters.clone(), renamed: Vec::new() };
+        let mut leeway = Leeway { ids: self.counters.clone(), ..Leeway::default() };
         if self.sequences.is_empty() {
             return leeway;
         }
@@ -176,6 +221,9 @@ impl Leeway {
 
     /// Whether the `raced` word stands for the `serial` one in a field with this `key`.
     pub(super) fn is_renamed(&self, key: &str, raced: &str, serial: &str) -> bool {
+        if self.swapped.iter().any(|(known, words)| known == key && *words == [raced, serial]) {
+            return true;
+        }
         let Some((ours, theirs)) = split(raced).zip(split(serial)).filter(|(a, b)| a.0 == b.0) else { return false };
         self.renamed
             .iter()

@@ -211,6 +211,16 @@ fn a_counter_of_requests_may_count_in_another_order_and_counts_refusals() {
 }
 
 #[test]
+fn a_counter_of_requests_may_have_any_format_and_step() {
+    for [a, b, c] in [["REQ-09", "REQ-10", "REQ-11"], ["a9", "aa", "ab"], ["990", "1000", "1010"]] {
+        let race = |won, lost| format!(r#"200 {{"ok":{{"n":"{won}"}}}}|200 {{"no":{{"n":"{lost}"}}}}"#);
+        check([&format!(r#"200 {{"ok":{{"n":"{a}"}}}}"#), &race(a, b)], &[&race(b, a)], &[&race(a, a), &race(a, c)]);
+    }
+    let race = |a, b, c| format!("201\nn:R-{a}|201\nn:R-{b}|200\nn:R-{c} 2");
+    check(["201\nn:R-10|200\nn:R-20 1", &race(10, 20, 30)], &[&race(30, 10, 40)], &[&race(10, 10, 20)]);
+}
+
+#[test]
 fn a_body_beyond_the_limit_still_counts_and_is_named() {
     let [raced, serial] = ["1", "2"].map(|end| {
         let response = format!("HTTP/1.1 200\r\n\r\n{}{end}", " ".repeat(BODY_BYTES_MAX));
