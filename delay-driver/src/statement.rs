@@ -177,7 +177,7 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
         return Some("the first schedule ran out of time".to_owned());
     }
     if coverage.lacks_baseline_faults {
-        return Some(format!("some file operations were not tried with a fault in {schedules}"));
+        return Some(format!("some crashes or disk errors were not tried in {schedules}"));
     }
     if !coverage.has_baseline() {
         let places = baseline_places(coverage);

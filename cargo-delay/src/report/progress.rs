@@ -102,8 +102,8 @@ pub(crate) fn line(
     let mut parts = Vec::new();
     if let Some(Progress { executions, states, delays, elapsed_ms, .. }) = *progress {
         parts.push(format!("bound {delays}"));
-        parts.push(match budget.or_else(|| own_budget(&test.record.config)) {
-            Some(budget) => format!("{} left", time(budget.saturating_sub(elapsed_ms))),
+        parts.push(match budget.or_else(|| own_budget(&test.record.config)).filter(|it| *it > elapsed_ms) {
+            Some(budget) => format!("{} left", time(budget - elapsed_ms)),
             None => format!("{} so far", time(elapsed_ms)),
         });
         parts.push(if states > 0 { count(states, "state") } else { count(executions, "execution") });
@@ -160,7 +160,8 @@ mod tests {
         let summary = Summary { meant: 5, passed: 3, ..Summary::default() };
         let with = |budget| line(&tests, &running, &summary, budget);
         assert_eq!(with(None), "bound 2, 10s left, 1,000 states, 4/5 elects, 1 more");
-        for (budget, left) in [(1, "0s"), (65_000, "1m05s"), (7_260_000, "2h01m")] {
+        assert!(with(Some(1)).contains("s so far"));
+        for (budget, left) in [(65_000, "1m05s"), (7_260_000, "2h01m")] {
             assert!(with(Some(budget)).starts_with(&format!("bound 2, {left} left")));
         }
         assert_eq!((own_budget("config=A;budget=2m"), own_budget("config=A")), (Some(120_000), None));

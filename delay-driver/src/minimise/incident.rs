@@ -65,7 +65,9 @@ impl<R: Runner> Minimiser<'_, R> {
             other = self.sample_failure(&mild, size)?;
         }
         if other.is_none() && size > 1 {
-            other = self.sample_failure(if is_risk { &smallest.settings } else { &mild }, size - 1)?;
+            // A failure that has outages and is no risk is within the limits that the test has stated.
+            let has_outages = is_risk || injections.iter().any(|it| it.lasts > 0);
+            other = self.sample_failure(if has_outages { &smallest.settings } else { &mild }, size - 1)?;
         }
         other.map_or(Ok(smallest), |other| self.reduce_incident(&other))
     }

@@ -91,7 +91,7 @@ fn each_state_of_each_crash_is_tried() {
 #[test]
 fn the_simplest_states_of_the_first_round_belong_to_the_baseline() {
     let (summary, _) = search(Budget { samples: Some(6), ..Budget::default() });
-    assert!(summary.starts_with("inconclusive: some file operations were not tried with a fault"), "{summary}");
+    assert!(summary.starts_with("inconclusive: some crashes or disk errors were not tried"), "{summary}");
     let (summary, crashes) = search(Budget { samples: Some(7), ..Budget::default() });
     assert!(summary.starts_with("7 schedules, 6 crash states at 1 of 3 crash points, with more left"), "{summary}");
     assert_eq!(BTreeSet::from_iter(crashes), (1..=6).map(|state| (1, state)).collect());

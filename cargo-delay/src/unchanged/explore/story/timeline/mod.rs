@@ -79,7 +79,13 @@ impl<'a> Story<'a> {
     fn rows(&self) -> Vec<Row<'a>> {
         let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
         let (mut closed, mut last_deviation) = (HashSet::new(), None);
-        rows::rows(self.activities(), |it| match it.act {
+        let panic = self.events.last().filter(|it| it.kind == Kind::Panic);
+        let (message, mut last_send) = (panic.map(|it| self.execution.panic_text(it).1).unwrap_or_default(), None);
+        rows::rows(self.activities(), &message, |it| match it.act {
+            Act::Send => {
+                last_send = Some((it.host, it.connection, it.time));
+                true
+            }
             Act::Timer => it.site.own != 0 && self.calls.at(it.stack, it.site, true).is_timeout,
             Act::Start => crashes.iter().any(|crash| crash.host == it.host && crash.step <= it.step),
             Act::Deviation => {
@@ -90,6 +96,8 @@ impl<'a> Story<'a> {
             Act::Failure => last_deviation != Some(it.step),
             // The second end of a connection only follows the first.
             Act::Close if !closed.insert(it.connection) => false,
+            // A server that answers and hangs up has said all in its answer.
+            Act::Close if last_send == Some((it.host, it.connection, it.time)) => false,
             // A crash closes all connections of its node.
             Act::Close => {
                 !crashes.iter().any(|crash| crash.host == it.host && (crash.step..=crash.step + 1).contains(&it.step))

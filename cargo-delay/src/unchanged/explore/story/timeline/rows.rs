@@ -1,7 +1,8 @@
 //! Joins the activities of a timeline into rows, folds the rows that repeat, and ranks the rest.
 //!
 //! Two rows are *linked* if they follow each other on one host, or if one sends what the host of the other has just read. A row
-//! ranks high if few links lead from it to a fault or to the failure, and if few nearer rows look like it.
+//! ranks high if few links lead from it to a fault or to the failure, and if few nearer rows look like it. So does a row
+//! with a rare word of the failure's message, such as the value that an assertion did not expect.
 
 use delay_sim::wire::{Act, Activity, Fate};
 use std::{
@@ -14,6 +15,9 @@ const UNFOLDED_DISTANCE: usize = 2;
 
 /// No row counts as further away.
 const DISTANCE_MAX: usize = 60;
+
+/// A word of the failure's message is rare if at most this many rows have it.
+const MENTIONS_MAX: usize = 16;
 
 pub(super) struct Row<'a> {
     /// One activity, or a change and its sync, or the same message to several hosts, or consecutive writes to one connection.
@@ -145,12 +149,34 @@ fn fold<'a>(activities: &'a [Activity], rows: impl Iterator<Item = (Row<'a>, usi
     kept
 }
 
-/// The rows of the `activities` that are shown, oldest first.
-pub(super) fn rows(activities: &[Activity], is_shown: impl FnMut(&Activity) -> bool) -> Vec<Row<'_>> {
+/// The indices of the `rows` whose bytes have a rare word of the `message`.
+fn mentions(rows: &[Row<'_>], message: &str) -> Vec<usize> {
+    let is_separator = |it: char| !it.is_ascii_alphanumeric();
+    let words = message.split(is_separator).filter(|word| word.len() > 1);
+    let mut found: HashMap<_, Vec<usize>> = words.map(|word| (word, Vec::new())).collect();
+    for (at, row) in rows.iter().enumerate() {
+        for word in row.parts.iter().flat_map(|part| part.bytes.0.split(is_separator)) {
+            if let Some(rows) = found.get_mut(word).filter(|rows| rows.last() != Some(&at)) {
+                rows.push(at);
+            }
+        }
+    }
+    found.into_values().filter(|rows| rows.len() <= MENTIONS_MAX).flatten().collect()
+}
+
+/// The rows of the `activities` that are shown, oldest first, for a failure with this `message`.
+pub(super) fn rows<'a>(
+    activities: &'a [Activity],
+    message: &str,
+    is_shown: impl FnMut(&Activity) -> bool,
+) -> Vec<Row<'a>> {
     let (rows, links) = join(activities, is_shown);
     let distances = distances(&rows, &links);
     let (mut rows, mut costs): (Vec<_>, Vec<_>) = fold(activities, rows.into_iter().zip(distances)).into_iter().unzip();
     let (mut order, mut looks): (Vec<_>, _) = ((0..rows.len()).collect(), HashMap::new());
+    for at in mentions(&rows, message) {
+        costs[at] = 0;
+    }
     order.sort_by_key(|at| (costs[*at], Reverse(*at)));
     for at in &order {
         let it = rows[*at].parts[0];
@@ -195,7 +221,7 @@ mod tests {
             (1..=30).for_each(|peer| send(&mut all, time, [0, peer], "beat"));
         }
         all.push(act(Act::Panic, 100, 0));
-        let sizes: Vec<_> = rows(&all, |_| true).iter().map(|row| (row.parts.len(), row.repeats.len())).collect();
+        let sizes: Vec<_> = rows(&all, "", |_| true).iter().map(|row| (row.parts.len(), row.repeats.len())).collect();
         assert_eq!(sizes, [(30, 97), (30, 0), (30, 0), (1, 0)]);
     }
 
@@ -207,7 +233,8 @@ mod tests {
         (3..500).for_each(|time| send(&mut all, time, [3 + time as usize % 27, 30], &format!("{time:5}")));
         all.push(act(Act::Panic, 500, 0));
         let times: Vec<_> =
-            rows(&all, |_| true).iter().filter(|row| row.rank < 4).map(|row| row.parts[0].time).collect();
+            rows(&all, "", |_| true).iter().filter(|row| row.rank < 4).map(|row| row.parts[0].time).collect();
         assert_eq!(times, [0, 1, 2, 500]);
+        assert!(rows(&all, "left: 250", |_| true).iter().any(|row| row.rank < 5 && row.parts[0].time == 250));
     }
 }

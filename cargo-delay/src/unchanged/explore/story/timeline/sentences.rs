@@ -178,7 +178,13 @@ impl<'a> Wording<'a> {
 
 /// Turns the simulator's `noun` for a change of a file into what a node does.
 fn with_verb(noun: &str) -> String {
-    let verbs = [("creation", "creates"), ("removal", "removes"), ("rename", "renames"), ("truncation", "truncates")];
+    let verbs = [
+        ("creation", "creates"),
+        ("removal", "removes"),
+        ("rename", "renames"),
+        ("truncation", "truncates"),
+        ("change to 0 bytes", "empties"),
+    ];
     let phrase = |(action, verb)| Some(format!("{verb} {}", noun.strip_prefix(&format!("the {action} of "))?));
     verbs.into_iter().find_map(phrase).unwrap_or_else(|| format!("makes {noun}"))
 }
