@@ -3,7 +3,9 @@ description: Explores a Rust workspace's tests under rare orders of events and f
 
 inputs:
   args:
-    description: The arguments of `cargo delay test`, quoted as in a shell. The cache and the artifact follow `--manifest-path` and `--target-dir`.
+    description: >-
+      The arguments of `cargo delay test`, quoted as in a shell. Most projects want `--workspace --all-tests --strict`, which explores
+      both kinds of test and also fails on RISK, OPEN and stale pins. The cache and the artifact follow `--manifest-path` and `--target-dir`.
     default: --workspace --no-fail-fast
   working-directory:
     description: The directory in which the command runs.

@@ -33,8 +33,8 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let cli::Arguments { output, command } = arguments;
     output.color.apply();
     let result = match command {
-        Subcommand::List(list) => command::list::list(&list, &output),
-        Subcommand::Test(test) => command::test::test(&test, &output),
+        Subcommand::List(list) => command::list::list(list, &output),
+        Subcommand::Test(test) => command::test::test(*test, &output),
         Subcommand::Merge(merge) => command::merge::merge(&merge, &output),
         Subcommand::Replay(replay) => command::replay::replay(&replay, &output),
         Subcommand::Show(show) => command::show::show(&show, &output),

@@ -21,7 +21,7 @@ use std::{collections::BTreeSet, io};
 /// How the statement begins for a test that needed no search.
 pub const NO_CHOICE: &str = "its first schedule offers no choice";
 
-/// The clause in the summary of a test in which no two lines of the workspace's code overlap.
+/// The clause in the summary of a test that has never had two tasks or threads ready at once.
 pub const SEQUENTIAL: &str = "sequential";
 
 const SLEEPS_TOO_LONG: &str =
@@ -29,6 +29,11 @@ const SLEEPS_TOO_LONG: &str =
 
 const NOTHING_CAN_CRASH: &str =
     "nothing in it can crash; run its storage code in `delay_testkit::crash_test`, or on a `Node`";
+
+const ONE_THREAD: &str =
+    "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`";
+
+const LEAPT: &str = "past --max-steps the clock was set forward, and no task was delayed";
 
 /// Separates the clauses of a summary. The most important clause comes first, so a narrow line can leave out the last ones.
 pub const CLAUSE_SEPARATOR: &str = "; ";
@@ -41,6 +46,8 @@ const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until 
 pub struct Statement {
     /// The summary of a pass.
     claim: String,
+    /// The limits of that claim.
+    gaps: Vec<String>,
     /// How many failing schedules were set aside, if any.
     set_aside: Option<String>,
     /// The numbers of each search, and remarks.
@@ -60,13 +67,16 @@ impl Statement {
     ) -> io::Result<Self> {
         let mut statement = Self {
             claim: claim(survey, conditions, set_aside),
+            gaps: gaps(survey, set_aside),
             set_aside: set_aside.summary(),
             lines: vec![headline(survey)],
             doubts: Vec::new(),
         };
         if let MultiThread::AlwaysFails(schedule) = &survey.multi_thread {
             let title = title(schedule)?;
-            statement.lines.push(format!("(it needs its flavor: on several threads every schedule ends with {title})"));
+            statement
+                .lines
+                .push(format!("(the test needs a single thread: on several threads every schedule ends with {title})"));
         }
         statement.lines.extend(survey.incidents.as_ref().map(|it| count(it.samples, "random incident")));
         statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
@@ -102,9 +112,12 @@ impl Statement {
         self.doubts.splice(..0, faults.doubt());
     }
 
-    /// One line: the first doubt, or what the pass means.
+    /// The first doubt, or what the pass means. Each limit of a pass follows on a line of its own.
     pub fn summary(&self) -> String {
-        if self.doubts.is_empty() { self.claim.clone() } else { self.summary_beside_risk() }
+        if !self.doubts.is_empty() {
+            return self.summary_beside_risk();
+        }
+        self.gaps.iter().fold(self.claim.clone(), |text, gap| text + "\n  " + gap)
     }
 
     /// The same for a test that has a risk, of which no pass is claimed.
@@ -182,12 +195,15 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
     if !coverage.has_baseline() {
         let places = baseline_places(coverage);
         let tried = grouped(places - coverage.untried().count() as u64);
-        return Some(format!("{tried} of {} tried in {schedules}", count(places, "place")));
+        return Some(format!(
+            "{schedules} tried {tried} of the {} in your code that a pass needs",
+            count(places, "place")
+        ));
     }
     (!coverage.places.is_empty() && coverage.allows_no_delay).then(|| format!("no delay in {schedules}"))
 }
 
-/// The summary of a pass: the number of schedules, the gaps, and what was exhaustive.
+/// The summary of a pass: the number of schedules, and what was exhaustive.
 fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> String {
     let incidents = survey.incidents.as_ref();
     let schedules: u64 = survey.searches().map(Searched::schedules).chain(incidents.map(|it| it.samples)).sum();
@@ -199,16 +215,6 @@ fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> Stri
     let single_faults = survey.as_written.as_ref().filter(|_| incidents.is_none()).and_then(faults_tried);
     counts.extend(set_aside.summary().into_iter().chain(single_faults));
     let mut clauses = vec![counts.join(", ")];
-    let gaps = [
-        (matches!(survey.multi_thread, MultiThread::AlwaysFails(_)), "it needs its flavor"),
-        (lacks_multi_thread_runtime(survey), "one thread only"),
-        (
-            survey.searches().any(|it| !it.unknown.is_empty()) || incidents.is_some_and(|it| !it.unknown.is_empty()),
-            "some had no verdict",
-        ),
-        (survey.first.has(Fact::HasLeapt), "no delays past --max-steps"),
-    ];
-    clauses.extend(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
     clauses.extend(conditions.all_held());
     clauses.extend(races.cloned());
     // The remaining clauses would describe only the serial runs of the test.
@@ -221,24 +227,39 @@ fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> Stri
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
     let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
     match bounds.min() {
-        _ if schedules == 0 => clauses.push("it offers no choice".to_owned()),
+        _ if schedules == 0 => clauses.push("there is no other order to try".to_owned()),
         _ if coverages().all(|it| it.places.is_empty()) => clauses.push("nothing raced".to_owned()),
-        Some(delays @ 1..) => clauses.push(format!("one seed complete up to {}", count(delays as u64, "delay"))),
+        Some(delays @ 1..) => clauses.push(format!("exhaustive up to {} for one seed", count(delays as u64, "delay"))),
         _ if coverages().all(Coverage::has_all_calls) && coverages().any(|it| !it.calls.is_empty()) => {
-            clauses.push("a delay at each call that races".to_owned());
+            clauses.push("each racing call was delayed".to_owned());
         }
-        _ if coverages().any(|it| it.has_overlap) => clauses.push("a delay at each line that overlaps".to_owned()),
-        _ => {}
+        _ if coverages().any(|it| it.has_overlap) => {
+            clauses.push("each racing line of your code was delayed".to_owned());
+        }
+        _ => clauses.push("no race seen in your own code".to_owned()),
     }
     clauses.join(CLAUSE_SEPARATOR)
 }
 
-/// Whether no two lines of the workspace's code overlap. Only several threads would show that for tasks that share a thread.
+/// The limits of a pass. Unlike its clauses, none of these is ever left out.
+fn gaps(survey: &Survey, set_aside: &SetAside) -> Vec<String> {
+    let has_unknown =
+        survey.searches().any(|it| !it.unknown.is_empty()) || survey.incidents.iter().any(|it| !it.unknown.is_empty());
+    let gaps = [
+        (lacks_multi_thread_runtime(survey), ONE_THREAD),
+        (has_unknown, "some schedules neither passed nor failed; -v says why"),
+        (survey.first.has(Fact::HasLeapt), LEAPT),
+    ];
+    let excuses = set_aside.counts().into_keys();
+    let excuses = excuses.map(|excuse| format!("failures were set aside because {}", excuse.explanation()));
+    excuses.chain(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned())).collect()
+}
+
+/// Whether the test has never had two tasks or threads ready at once.
 fn is_sequential(survey: &Survey) -> bool {
-    let has_hidden_tasks = survey.first.has(Fact::HasTasks)
+    !survey.first.has(Fact::HasTasks)
         && !survey.first.has(Fact::HasOrders)
-        && survey.multi_thread_search().is_none();
-    !has_hidden_tasks && survey.searches().all(|searched| !searched.sampler.coverage().has_overlap)
+        && survey.searches().all(|searched| !searched.sampler.coverage().has_overlap)
 }
 
 /// How many single crashes and I/O errors a search has tried, if any.
@@ -301,11 +322,8 @@ fn remarks(survey: &Survey) -> impl Iterator<Item = String> {
         (lacks_late_search, "no task was made late, because only dependencies have timers (see --budget)"),
         (is_sampled, SAMPLED),
         (is_sampled && is_punctual, "timers fired only when all tasks waited (see --time)"),
-        (
-            lacks_multi_thread_runtime(survey),
-            "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`",
-        ),
-        (survey.first.has(Fact::HasLeapt), "past --max-steps the clock was set forward, and no task was delayed"),
+        (lacks_multi_thread_runtime(survey), ONE_THREAD),
+        (survey.first.has(Fact::HasLeapt), LEAPT),
         (survey.first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
     ];
     remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned())

@@ -10,12 +10,15 @@ use std::{ffi::OsString, path::Path};
 #[derive(Debug, Clone, Default, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct CargoArgs {
-    /// Explore the ordinary tests instead of the `#[delay_test]`s [default if there are no `#[delay_test]`s].
+    /// Explore both the `#[delay_test]`s and the ordinary tests.
+    #[arg(long, help_heading = None::<&str>, conflicts_with_all = ["unchanged", "tokio"])]
+    pub(crate) all_tests: bool,
+    /// Explore only the ordinary tests [default if there are no `#[delay_test]`s].
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) unchanged: bool,
     /// Like `--unchanged --deny flavor,short-io,task-panics`, but this also turns off the other risks unless you deny
     /// them.
-    #[arg(long, help_heading = None::<&str>)]
+    #[arg(long, help_heading = None::<&str>, hide_short_help = true)]
     pub(crate) tokio: bool,
     /// Do not watch std's locks and atomics in delay tests, and share the build of `cargo test`.
     #[arg(long, help_heading = None::<&str>)]
@@ -259,6 +262,7 @@ impl CargoArgs {
     /// The words for `cargo test`, but for the packages.
     pub(crate) fn build_words(&self) -> Vec<OsString> {
         let Self {
+            all_tests: _,
             unchanged: _,
             tokio: _,
             unwatched: _,
@@ -284,6 +288,7 @@ impl CargoArgs {
     /// The options that another command needs to build the same tests, for a shell.
     pub(crate) fn to_repeat(&self) -> String {
         let Self {
+            all_tests: _,
             unchanged: _,
             tokio: _,
             unwatched,

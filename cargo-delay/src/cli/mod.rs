@@ -29,12 +29,16 @@ const STYLES: Styles = Styles::styled()
     .literal(AnsiColor::Cyan.on_default().effects(Effects::BOLD))
     .placeholder(AnsiColor::Cyan.on_default());
 
+const STRICT: &str = "Also fail the run on RISK, OPEN and stale pins. Use this in CI";
+
 /// The arguments that `cargo delay test -h` shows, by the names of their fields. `--help` shows all.
-const EVERYDAY: [&str; 12] = [
+const EVERYDAY: [&str; 14] = [
     "filters",
     "filtersets",
-    "unchanged",
-    "deny",
+    "all_tests",
+    "strict",
+    "accept_risks",
+    "race_requests",
     "addresses",
     "faults",
     "budget",
@@ -48,6 +52,15 @@ const EVERYDAY: [&str; 12] = [
 fn hide_unless_everyday(argument: Arg) -> Arg {
     let is_everyday = EVERYDAY.contains(&argument.get_id().as_str());
     argument.hide_short_help(!is_everyday)
+}
+
+/// For the commands whose files say which kind of test to build.
+fn hide_kind_of_test(argument: Arg) -> Arg {
+    if ["all_tests", "unchanged"].contains(&argument.get_id().as_str()) {
+        argument.hide_short_help(true)
+    } else {
+        argument
+    }
 }
 
 /// What cargo passes on.
@@ -91,6 +104,7 @@ pub(crate) enum Subcommand {
     ///
     /// The exit code is 0 if the replay went as recorded, even if that is a failure. It is 100 if the verdict differs,
     /// 120 if the program no longer follows the trace, and 96 if the file is damaged.
+    #[command(mut_args(hide_kind_of_test))]
     Replay(ReplayArgs),
     /// Draw a trace as a diagram, without building or running anything.
     Show(ShowArgs),
@@ -98,11 +112,13 @@ pub(crate) enum Subcommand {
     ///
     /// A pin is a trace in the package's delay-snapshots directory. Its test replays it before every search. The exit
     /// code is 96 if a trace cannot be pinned, or if a file cannot be read or written.
+    #[command(mut_args(hide_kind_of_test))]
     Pin(PinArgs),
     /// Check recordings of production against the monitors of each `#[delay::observer]`.
     ///
     /// The exit code is 100 if a monitor reports a violation or still waits for an event at the end, 96 if a recording
     /// is damaged, and 4 if no monitor received any event.
+    #[command(mut_args(hide_kind_of_test))]
     Check(CheckArgs),
     /// Print a script that completes `cargo delay` in a shell.
     ///
@@ -226,6 +242,8 @@ pub(crate) enum MessageFormat {
 /// `cargo delay test`.
 #[derive(Debug, Args)]
 pub(crate) struct TestArgs {
+    #[arg(long, help = STRICT, conflicts_with = "inconclusive")]
+    pub(crate) strict: bool,
     #[command(flatten)]
     pub(crate) filter: FilterArgs,
     #[command(flatten)]
@@ -246,6 +264,8 @@ pub(crate) struct MergeArgs {
     /// The files that --report wrote, in any order.
     #[arg(value_name = "REPORT", required = true)]
     pub(crate) reports: Vec<PathBuf>,
+    #[arg(long, help = STRICT)]
+    pub(crate) strict: bool,
     #[command(flatten)]
     pub(crate) export: ExportArgs,
 }
@@ -375,7 +395,7 @@ pub(crate) struct RunnerArgs {
     /// How many tests run at a time [default: 1; for unchanged tests, one for each core].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) test_threads: Option<u32>,
-    /// Stop at the first failing test [default, except for unchanged tests].
+    /// Stop at the first failing test [default for delay tests, without --all-tests].
     #[arg(long, overrides_with = "no_fail_fast")]
     pub(crate) fail_fast: bool,
     /// Run all tests, even after one has failed.

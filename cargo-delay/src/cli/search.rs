@@ -40,9 +40,10 @@ pub(crate) struct SearchArgs {
     /// The seed of all random decisions [default: 0].
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// How long to search each test, such as 30s or 5m [default: 10s, and up to 30s more for the baseline].
+    /// How long to search each test, such as 30s or 5m [default: 10s; a delay test adds up to 30s for its baseline and 10s
+    /// for random incidents].
     ///
-    /// Without this flag, an unchanged test ends sooner if it has little to explore, and --run-budget limits its baseline.
+    /// Without this flag, an unchanged test may end sooner, and --run-budget limits its baseline.
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) budget: Option<u64>,
     /// How many schedules to sample.
@@ -84,7 +85,8 @@ pub(crate) struct SearchArgs {
     /// Continue the searches that --checkpoint has saved.
     #[arg(long, requires = "checkpoint")]
     pub(crate) resume: bool,
-    /// Whether an inconclusive (OPEN) test passes, warns or fails. The attribute `inconclusive` overrides this flag.
+    /// Whether an OPEN test passes, warns or fails, unless its attribute says so. Unlike --strict, deny also fails a delay test
+    /// that has neither finished its search nor covered its `max_delays`.
     #[arg(long, value_name = "LEVEL", value_parser = INCONCLUSIVE)]
     pub(crate) inconclusive: Option<String>,
 }

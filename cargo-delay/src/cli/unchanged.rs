@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 #[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Options for unchanged tests")]
 pub(crate) struct UnchangedArgs {
-    /// Fail the run on these kinds of RISK, which otherwise exit with 0. In CI, pass `--deny risks`.
+    /// Fail the run on these kinds of RISK. --strict fails it on all kinds.
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     pub(crate) deny: Vec<RiskName>,
     /// Do not search for these kinds of RISK, even if they are denied.

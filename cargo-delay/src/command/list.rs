@@ -10,6 +10,7 @@ use crate::{
         discover::Test,
         filter::{self, Filter},
     },
+    unchanged::SettingsFile,
 };
 use delay_formats::protocol::TestRecord;
 use serde_json::{Value, json};
@@ -19,13 +20,14 @@ use std::io::Write as _;
 const FORMAT_VERSION: &str = "0.1";
 
 /// Lists the tests that the filter admits.
-pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let ListArgs { filter, message_format, cargo } = arguments;
-    let filter = Filter::new(filter)?;
-    let workspace = Workspace::load(cargo)?;
-    let found = find_tests(&workspace, cargo, output)?;
+pub(crate) fn list(arguments: ListArgs, output: &OutputArgs) -> Result<Code, Error> {
+    let ListArgs { filter: selection, message_format, mut cargo } = arguments;
+    let filter = Filter::new(&selection)?;
+    let workspace = Workspace::load(&cargo)?;
+    SettingsFile::load(&workspace)?.select_kinds(&mut cargo);
+    let found = find_tests(&workspace, &cargo, output)?;
     let mut tests = filter.select(&found.tests);
-    filter::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
+    filter::retain_matching(&selection.filtersets, &workspace, &mut tests);
     if found.tests.is_empty() {
         let text = if found.has_ordinary {
             "the selected packages have no tests"
@@ -33,6 +35,9 @@ pub(crate) fn list(arguments: &ListArgs, output: &OutputArgs) -> Result<Code, Er
             "there are no delay tests (--unchanged lists the ordinary tests)"
         };
         writeln!(anstream::stderr(), "{text}").map_err(Error::Output)?;
+    }
+    if cargo.all_tests {
+        tests.sort_by(|one, other| one.binary.id.cmp(&other.binary.id));
     }
     let text = match message_format {
         MessageFormat::Human => human(&tests),

@@ -29,10 +29,15 @@ use delay_formats::protocol::Kind;
 use std::{ffi::OsString, io::Write as _};
 
 /// Builds what `arguments` select of `workspace` and returns the tests to explore: the delay tests or, without any, the ordinary ones.
+/// If the run has both kinds, the delay tests come first.
 fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
     let ordinary = |packages: &[OsString]| unchanged::find_tests(workspace, packages, arguments, output);
     let mut found =
         if arguments.is_unchanged() { Found::default() } else { find(Kind::Test, workspace, arguments, output)? };
+    if arguments.all_tests {
+        found.tests.extend(ordinary(&arguments.packages.words())?.tests);
+        return Ok(Found { tests: found.tests, has_ordinary: true, ..Found::default() });
+    }
     let meant = workspace.meant(arguments);
     // With `--lib` and the like, the delay tests may be in a target that was not built.
     let may_have_more = arguments.narrows_targets() && meant.iter().any(|package| can_hold_tests(package));

@@ -58,13 +58,11 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
         let is_unchanged = |path: &PathBuf| TraceHeader::load(path).is_ok_and(|header| header.is_unchanged);
         let mut cargo = arguments.cargo.clone();
         let pins = workspace.accepted_pins();
-        cargo.unchanged |= pins.iter().any(is_unchanged);
-        let mut pinner = pinner_of(find_tests(workspace, &cargo, output)?.tests)?;
-        // Each kind of pin needs its own build.
-        if cargo.unchanged && !arguments.cargo.is_unchanged() && !pins.iter().all(is_unchanged) {
-            pinner.tests.extend(super::find(protocol::Kind::Test, workspace, &arguments.cargo, output)?.tests);
+        if !cargo.is_unchanged() && pins.iter().any(is_unchanged) {
+            cargo.unchanged = pins.iter().all(is_unchanged);
+            cargo.all_tests = !cargo.unchanged;
         }
-        return pinner.review_all();
+        return pinner_of(find_tests(workspace, &cargo, output)?.tests)?.review_all();
     };
     let trace = found(trace, Some(workspace))?;
     let header = TraceHeader::load_in(workspace, &trace)?;

@@ -123,7 +123,7 @@ pub(super) fn build_for(
 /// `arguments`, changed to build the package of a trace.
 pub(super) fn for_trace(arguments: &CargoArgs, header: &TraceHeader) -> CargoArgs {
     let mut arguments = in_package(arguments, &header.package);
-    (arguments.unchanged, arguments.tokio) = (header.is_unchanged, false);
+    (arguments.unchanged, arguments.tokio, arguments.all_tests) = (header.is_unchanged, false, false);
     arguments
 }
 

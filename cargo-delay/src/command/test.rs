@@ -15,6 +15,7 @@ use crate::{
         interrupt::Interrupt,
         outcome::Status,
         rounds::{self, Slow},
+        strict::{self, Allowed},
     },
     suite::{
         discover::{Found, Test},
@@ -36,15 +37,16 @@ const SHARD_ENV: &str = "DELAY_SHARD";
 const CHECKPOINT_ENV: &str = "DELAY_CHECKPOINT";
 
 /// Runs the tests that the filter admits.
-pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let TestArgs { filter, search, unchanged, runner, export, cargo } = arguments;
-    let filter = Filter::new(filter)?;
+pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code, Error> {
+    let filter = Filter::new(&arguments.filter)?;
     // Before anything is built and run: to lose the report of a long run helps nobody.
-    let saving = runner.report.as_deref().map(Saving::begin).transpose()?;
-    let workspace = Workspace::load(cargo)?;
+    let saving = arguments.runner.report.as_deref().map(Saving::begin).transpose()?;
+    let workspace = Workspace::load(&arguments.cargo)?;
+    let file = SettingsFile::load(&workspace)?;
+    file.select_kinds(&mut arguments.cargo);
+    let arguments @ TestArgs { search, unchanged, runner, export, cargo, .. } = &arguments;
     let shard = shard(search, &workspace.config)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    let file = SettingsFile::load(&workspace)?;
     if cargo.is_unchanged() {
         UnchangedArgs::refuse_exhaustive_options(arguments)?;
     }
@@ -63,14 +65,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
         say(&remarks)?;
         return without_tests(runner.no_tests, &found, &filter);
     }
-    // A partition may have none of the tests that an option is for.
-    if tests.iter().any(is_unchanged) || runner.partition.is_some() && found.tests.iter().any(is_unchanged) {
-        UnchangedArgs::refuse_exhaustive_options(arguments)?;
-    } else {
-        unchanged.refuse_if_given()?;
-    }
+    refuse_idle_options(arguments, &found.tests, &tests)?;
     let interrupt = Interrupt::listen()?;
-    let plan = plan(&tests, arguments, &workspace.config, &interrupt, is_provisional);
+    let plans = plans(&tests, arguments, &workspace.config, &interrupt, is_provisional);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget(search, &workspace.config));
@@ -78,7 +75,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     let mut saved = SavedReport::of(shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
     let (mut reach, mut risks) = (ReachTable::default(), BTreeMap::new());
-    let result = run_plan(&plan, &workspace, arguments, output, |happening| {
+    let result = run_plans(&plans, &workspace, arguments, output, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
@@ -107,6 +104,19 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     Ok(if !summary.fails() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
 }
 
+/// Refuses the options that no test of the run would heed.
+fn refuse_idle_options(arguments: &TestArgs, built: &[Test], selected: &[Test]) -> Result<(), Error> {
+    // The command line of a whole run also has to work for a part of it.
+    let tests = if arguments.runner.partition.is_some() || arguments.cargo.all_tests { built } else { selected };
+    if tests.iter().all(is_unchanged) {
+        UnchangedArgs::refuse_exhaustive_options(arguments)
+    } else if tests.iter().any(is_unchanged) || arguments.cargo.all_tests {
+        Ok(())
+    } else {
+        arguments.unchanged.refuse_if_given()
+    }
+}
+
 /// Whether the run begins with a provisional build. A checkpoint belongs to one binary, so its search is optimised from the start.
 fn starts_provisionally(workspace: &Workspace, arguments: &TestArgs) -> Result<bool, Error> {
     if arguments.search.checkpoint.is_some() || is_set(CHECKPOINT_ENV, &workspace.config) {
@@ -116,12 +126,12 @@ fn starts_provisionally(workspace: &Workspace, arguments: &TestArgs) -> Result<b
 }
 
 /// Runs the tests, and builds them again with more optimisation when they need that.
-fn run_plan(
-    plan: &Plan<'_>,
+fn run_plans(
+    plans: &[Plan<'_>],
     workspace: &Workspace,
-    TestArgs { search, unchanged, cargo, .. }: &TestArgs,
+    TestArgs { strict, search, unchanged, cargo, .. }: &TestArgs,
     output: &OutputArgs,
-    tell: impl FnMut(RunEvent) -> Result<(), Error>,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
     let rebuild = |slow| {
         let what = match slow {
@@ -138,7 +148,18 @@ fn run_plan(
     };
     let is_bounded =
         budget(search, &workspace.config).or(search.samples).is_some() || is_set(SAMPLES.name, &workspace.config);
-    rounds::run(plan, unchanged.shared_budget(plan.tests, is_bounded), rebuild, tell)
+    rounds::run(
+        plans,
+        |plan| unchanged.shared_budget(plan.tests, is_bounded),
+        rebuild,
+        |mut event| {
+            if *strict && let RunEvent::Ended(_, run) = &mut event {
+                let open = run.story.finished.as_ref().is_some_and(strict::allows_open);
+                strict::judge(run, Allowed { risk: unchanged.accept_risks, open });
+            }
+            tell(event)
+        },
+    )
 }
 
 /// The milliseconds that the user has given to each test.
@@ -159,31 +180,33 @@ fn is_unchanged(test: &Test) -> bool {
     test.unchanged.is_some()
 }
 
-fn plan<'a>(
+/// One plan for each kind of test.
+fn plans<'a>(
     tests: &'a [Test],
-    arguments: &TestArgs,
+    TestArgs { search, runner, cargo, .. }: &TestArgs,
     config: &CargoConfig,
     interrupt: &'a Interrupt,
     is_provisional: bool,
-) -> Plan<'a> {
-    let TestArgs { search, runner, .. } = arguments;
-    // A delay test searches on all cores, an unchanged test on one and on those that are idle.
+) -> Vec<Plan<'a>> {
     let cores = search.jobs.map_or_else(cores, |jobs| jobs as usize);
-    let are_unchanged = tests.iter().all(is_unchanged);
-    let usual = if are_unchanged { cores } else { 1 };
     // A suite that passes under `cargo test` is surveyed whole: one flaky test must not hide the others.
-    let goes_on = runner.no_fail_fast || are_unchanged && !runner.fail_fast;
-    let threads = runner.test_threads.map_or(usual, |threads| threads as usize);
-    Plan {
-        tests,
-        request: if runner.reach { Command::Reach } else { Command::Test },
-        overrides: overrides(search, config, threads.min(tests.len())),
-        threads,
-        cores,
-        on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
-        interrupt,
-        cutoff: is_provisional.then(|| Instant::now() + optimise::PATIENCE),
-    }
+    let goes_on = runner.no_fail_fast || (cargo.all_tests || tests.iter().all(is_unchanged)) && !runner.fail_fast;
+    let plan = |tests: &'a [Test]| {
+        // A delay test searches on all cores, an unchanged test on one and on those that are idle.
+        let are_unchanged = tests.iter().all(is_unchanged);
+        let threads = runner.test_threads.map_or(if are_unchanged { cores } else { 1 }, |threads| threads as usize);
+        Plan {
+            tests,
+            request: if runner.reach && !are_unchanged { Command::Reach } else { Command::Test },
+            overrides: overrides(search, config, threads.min(tests.len())),
+            threads,
+            cores,
+            on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
+            interrupt,
+            cutoff: is_provisional.then(|| Instant::now() + optimise::PATIENCE),
+        }
+    };
+    tests.chunk_by(|one, next| is_unchanged(one) == is_unchanged(next)).map(plan).collect()
 }
 
 /// What the run did not look at, and what names a test that is not there.
@@ -206,11 +229,11 @@ fn remarks(
     if !found.left_out.is_empty() && !output.quiet {
         let packages: Vec<&str> = found.left_out.iter().map(String::as_str).collect();
         let packages = if packages.len() > 3 { format!("{} packages", packages.len()) } else { packages.join(", ") };
-        remarks.push(format!("note: the ordinary tests of {packages} were left out; --unchanged explores them"));
+        remarks.push(format!("note: the ordinary tests of {packages} were left out; --all-tests explores them too"));
     }
     if found.delay_tests_left_out > 0 && !output.quiet {
         let tests = count(found.delay_tests_left_out as u64, "delay test");
-        remarks.push(format!("note: this run leaves out {tests}, which only a run without --unchanged searches"));
+        remarks.push(format!("note: this run leaves out {tests}; --all-tests explores both kinds of test"));
     }
     remarks
 }

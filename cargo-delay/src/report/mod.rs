@@ -96,10 +96,14 @@ impl<'a, W: Write> Report<'a, W> {
         summary.sequential += usize::from(run.is_sequential());
         summary.databases.extend(&run.story.databases);
         summary.count_pairs(&run.story);
+        summary.denied += usize::from(run.story.is_denied);
         match run.status() {
             status @ Status::Risk(_) => summary.risks.push((index, run.elapsed, status)),
             Status::Passed => summary.passed += 1,
-            Status::Unfinished => summary.unfinished += 1,
+            Status::Unfinished => {
+                summary.unfinished += 1;
+                summary.denied_open.extend(run.story.is_denied.then_some((index, run.elapsed, Status::Unfinished)));
+            }
             Status::ExpectedFailure => summary.expected += 1,
             status @ (Status::Failed | Status::Error(_) | Status::Stopped) => {
                 summary.failures.push((index, run.elapsed, status));

@@ -26,7 +26,7 @@ pub(crate) struct Summary {
     pub(crate) passed: usize,
     /// Those of them that offered no choice.
     pub(crate) without_choice: usize,
-    /// Those of them in which no two lines of the workspace's code overlap.
+    /// Those of them that have never had two tasks or threads ready at once.
     pub(crate) sequential: usize,
     /// By the hashes of their names, the databases that the tests have created or dropped, and whether they exist now.
     pub(crate) databases: BTreeMap<u64, bool>,
@@ -34,6 +34,10 @@ pub(crate) struct Summary {
     pub(crate) pairs: Option<Pairs>,
     /// A test that has sent writing requests must not be inconclusive.
     pub(crate) needs_pairs: bool,
+    /// Tests with a `RISK` or an `OPEN` for which `--strict` fails the run.
+    pub(crate) denied: usize,
+    /// Test, how long it took and its status, of the `OPEN` tests among those.
+    pub(crate) denied_open: Vec<(usize, Duration, Status)>,
     /// Test, how long it took and its status, of those with a risk.
     pub(crate) risks: Vec<(usize, Duration, Status)>,
     /// Tests whose search was inconclusive.
@@ -64,7 +68,7 @@ impl Summary {
 
     /// Whether a test has failed, or the run as a whole.
     pub(crate) fn fails(&self) -> bool {
-        !self.failures.is_empty() || self.needs_pairs && self.races_nothing()
+        !self.failures.is_empty() || self.denied > 0 || self.needs_pairs && self.races_nothing()
     }
 
     /// How many databases the tests have created and not dropped.

@@ -33,14 +33,14 @@ use std::{
 /// Where details of a test begin: under its time.
 const INDENT: &str = "             ";
 
-/// In a run of more tests than fit a screen, what a test covered goes on the line of its name.
-const ROOMY_TESTS_MAX: usize = 10;
+/// Explains the lines of passing tests.
+const DELAYS: &str = "a delay holds a task back when it is its turn to run; -v shows all that was tried";
 
 /// How much is shown of the title of an expected failure.
 const TITLE_COLUMNS_MAX: usize = 100;
 const TITLE_COLUMNS_MIN: usize = 16;
 
-/// The width of the result of an unchanged test.
+/// The width of a result on the line of its test's name.
 const RESULT_COLUMNS: usize = 120;
 
 /// Writes to `W`.
@@ -50,8 +50,7 @@ pub(crate) struct Terminal<W> {
     verbosity: Verbosity,
     /// The directory that paths are shown from; empty if there is none.
     here: PathBuf,
-    /// How many tests the run has; 0 outside a run.
-    tests: usize,
+    has_mentioned_delays: bool,
     footnotes: Footnotes,
     /// By the key of a cause, the name of the first test whose finding with that cause was shown.
     causes: BTreeMap<String, String>,
@@ -73,7 +72,7 @@ impl<W: Write> Terminal<W> {
             out,
             verbosity,
             here,
-            tests: 0,
+            has_mentioned_delays: false,
             footnotes: Footnotes::default(),
             causes: BTreeMap::new(),
             columns: usize::MAX,
@@ -82,7 +81,6 @@ impl<W: Write> Terminal<W> {
 
     /// What will run.
     pub(crate) fn starting(&mut self, tests: &[Test], skipped: usize) -> io::Result<()> {
-        self.tests = tests.len();
         if self.verbosity == Verbosity::Quiet {
             return Ok(());
         }
@@ -101,7 +99,7 @@ impl<W: Write> Terminal<W> {
     pub(crate) fn ended(&mut self, test: &Test, run: &TestRun) -> io::Result<()> {
         let status = run.status();
         match self.verbosity {
-            Verbosity::Quiet if status.is_success() => return Ok(()),
+            Verbosity::Quiet if status.is_success() && !run.story.is_denied => return Ok(()),
             Verbosity::Normal if status.is_success() && !matches!(status, Status::Risk(_)) => {
                 return self.succeeded(test, &status, run);
             }
@@ -153,38 +151,33 @@ impl<W: Write> Terminal<W> {
             writeln!(self.out, "{head}: {}", truncate_str(&title, room, ".."))?;
             return self.notes(run, "");
         }
-        // The simulator has no numbers for `covered`. Unlike `test.unchanged`, this also holds in a merged report.
-        if let Some(Finished { summary: Some(summary), covered: None, .. }) = &run.story.finished {
-            self.one_line(&head, status, summary)?;
-            return self.notes(run, "");
-        }
-        let coverage = match &run.story.finished {
-            Some(Finished { summary: Some(summary), .. }) => summary.clone(),
-            Some(finished) if self.tests > 1 => self.footnotes.shorten(&finished.coverage),
-            finished => finished.as_ref().map(|finished| finished.coverage.clone()).unwrap_or_default(),
-        };
-        if self.tests > ROOMY_TESTS_MAX {
-            let (first, rest) = coverage.split_once('\n').unwrap_or((&coverage, ""));
-            writeln!(self.out, "{head}: {first}")?;
-            self.details(rest)?;
+        let finished = run.story.finished.as_ref();
+        let summary = finished.and_then(|finished| finished.summary.as_deref());
+        let text = summary.or(finished.map(|finished| finished.coverage.as_str())).unwrap_or_default();
+        let line = format!("{head}: {text}");
+        if *status == Status::Passed && summary.is_some() {
+            self.pass(&head, text, RESULT_COLUMNS)?;
+        } else if test.unchanged.is_some() && measure_text_width(&line) <= RESULT_COLUMNS {
+            self.block(&line)?;
         } else {
             writeln!(self.out, "{head}")?;
-            self.details(&coverage)?;
+            let columns = if test.unchanged.is_some() { self.columns.min(RESULT_COLUMNS) } else { self.columns };
+            self.details_within(text, columns)?;
         }
         self.notes(run, "")
     }
 
-    /// The result of an unchanged test on the line of its name. A pass loses its last clauses to fit there. The cause of any other
-    /// result is never shortened, and moves below the name instead.
-    fn one_line(&mut self, head: &str, status: &Status, summary: &str) -> io::Result<()> {
-        let clause_ends = summary.rmatch_indices(CLAUSE_SEPARATOR).filter(|_| *status == Status::Passed);
-        let forms = [summary].into_iter().chain(clause_ends.map(|(end, _)| &summary[..end]));
-        let mut lines = forms.map(|form| format!("{head}: {form}"));
-        if let Some(line) = lines.find(|line| measure_text_width(line) <= RESULT_COLUMNS) {
-            return self.block(&line);
+    /// A pass is one line. Its claim loses its last clauses to fit into the `columns`, and the further lines of `text` become footnotes.
+    fn pass(&mut self, head: &str, text: &str, columns: usize) -> io::Result<()> {
+        let (mut claim, remarks) = text.split_once('\n').unwrap_or((text, ""));
+        let marks = self.footnotes.marks(remarks);
+        while measure_text_width(&format!("{head}: {claim}{marks}")) > columns
+            && let Some((shorter, _)) = claim.rsplit_once(CLAUSE_SEPARATOR)
+        {
+            claim = shorter;
         }
-        writeln!(self.out, "{head}")?;
-        self.details_within(summary, self.columns.min(RESULT_COLUMNS))
+        self.has_mentioned_delays |= claim.contains(" delay");
+        self.block(&format!("{head}: {claim}{marks}"))
     }
 
     fn status_line(&mut self, test: &Test, status: &Status, elapsed: Duration) -> io::Result<()> {
@@ -311,12 +304,21 @@ impl<W: Write> Terminal<W> {
         let style = if summary.fails() { ERROR } else { GOOD };
         writeln!(self.out, "{}", "-".repeat(12))?;
         self.details(&self.footnotes.lines().join("\n"))?;
+        if self.has_mentioned_delays {
+            self.details(DELAYS)?;
+        }
         if summary.expected > 0 && self.verbosity == Verbosity::Normal {
             self.details("XFAIL is a bug that the test expects: -v shows its schedule")?;
         }
         writeln!(self.out, "{} {} {}", label("Summary", style), time(elapsed), counts(summary))?;
-        for (index, took, status) in summary.risks.iter().chain(&summary.failures) {
+        for (index, took, status) in summary.denied_open.iter().chain(&summary.risks).chain(&summary.failures) {
             self.status_line(&tests[*index], status, *took)?;
+        }
+        if summary.denied > 0 {
+            let tests = plural(summary.denied, "test");
+            self.details(&format!(
+                "{ERROR}error{ERROR:#}: --strict fails the run because of {tests} with RISK or OPEN"
+            ))?;
         }
         if let Some(pairs) = summary.pairs {
             let raced = plural(pairs.raced as usize, "pair");
@@ -507,13 +509,13 @@ mod tests {
     }
 
     #[test]
-    fn a_large_run_has_a_line_a_test_and_each_general_remark_once() {
-        let tests = vec![test("ex", "a", false); ROOMY_TESTS_MAX + 1];
+    fn a_pass_is_one_line_and_each_remark_is_shown_once() {
+        let tests = vec![test("ex", "a", false); 11];
         let show = |terminal: &mut Terminal<&mut Vec<u8>>| {
             terminal.starting(&tests, 0)?;
-            for remarks in ["", "\n  ops are merged", "\n  warning: no choice\n  3 cut\n  (so far)\n  ops are merged"] {
+            for remarks in ["", "\n  ops are merged", "\n  warning: no choice\n  3 cut\n  ops are merged"] {
                 let mut run = run(vec![finished(Verdict::Passed)], End::Success);
-                run.story.finished.as_mut().unwrap().coverage = format!("40 states{remarks}");
+                run.story.finished.as_mut().unwrap().summary = Some(format!("40 states{remarks}"));
                 terminal.ended(&tests[0], &run)?;
             }
             terminal.running(&format!("bound 2, 9s left, {}", "長い".repeat(40)))?;
@@ -523,6 +525,14 @@ mod tests {
         let text = text_of(show, Verbosity::Normal);
         assert!(text.lines().all(|line| measure_text_width(line) <= COLUMNS), "{text}");
         insta::assert_snapshot!("large", text);
+    }
+
+    #[test]
+    fn a_long_pass_keeps_its_first_clause_and_its_remarks() {
+        let text = "9 schedules; a clause; another clause\n  a gap";
+        let line = |columns| text_of(|terminal| terminal.pass("PASS", text, columns), Verbosity::Normal);
+        assert_eq!(line(40), "PASS: 9 schedules; a clause [1]\n");
+        assert_eq!(line(1), "PASS: 9 schedules [1]\n");
     }
 
     #[test]

@@ -10,6 +10,7 @@ pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
 pub(crate) mod rounds;
+pub(crate) mod strict;
 mod watchdog;
 
 use crate::{

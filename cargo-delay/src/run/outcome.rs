@@ -53,6 +53,8 @@ pub(crate) struct Story {
     pub(crate) databases: BTreeMap<u64, bool>,
     /// Its pairs of requests, if races are on.
     pub(crate) pairs: Option<Pairs>,
+    /// `--strict` fails the run for this `RISK` or `OPEN`.
+    pub(crate) is_denied: bool,
     /// The end.
     pub(crate) finished: Option<Finished>,
     /// Why what was told cannot be trusted.
@@ -222,7 +224,7 @@ impl TestRun {
         self.status() == Status::Passed && self.story.finished.as_ref().is_some_and(is_once)
     }
 
-    /// Whether an unchanged test has passed, and no two lines of the workspace's code overlap in it.
+    /// Whether an unchanged test has passed, and has never had two tasks or threads ready at once.
     pub(crate) fn is_sequential(&self) -> bool {
         let summary = self.story.finished.as_ref().and_then(|finished| finished.summary.as_ref());
         self.status() == Status::Passed

@@ -17,7 +17,10 @@ use crate::{
     suite::{discover::Test, job::Turn},
 };
 use delay_formats::protocol::{ErrorKind, Verdict};
-use std::time::{Duration, Instant, SystemTime};
+use std::{
+    ops::ControlFlow,
+    time::{Duration, Instant, SystemTime},
+};
 
 /// The code that has to be optimised before the next round.
 pub(crate) enum Slow {
@@ -27,7 +30,7 @@ pub(crate) enum Slow {
 
 /// A test that has not ended.
 struct Entry {
-    /// The test's place in the plan.
+    /// The test's place in the run.
     index: usize,
     test: Test,
     is_postponed: bool,
@@ -56,21 +59,42 @@ impl Entry {
     }
 }
 
-/// As [`super::run`]. The unchanged tests share the `budget`. `optimise` builds the tests again, and returns them.
+/// As [`super::run`], for one plan after another. Events number the tests across all plans. The unchanged tests of a plan share its
+/// `budget`. `optimise` builds the tests again, and returns them.
 pub(crate) fn run(
-    plan: &Plan<'_>,
-    budget: Option<Duration>,
+    plans: &[Plan<'_>],
+    budget: impl Fn(&Plan<'_>) -> Option<Duration>,
     mut optimise: impl FnMut(Slow) -> Result<Vec<Test>, Error>,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
+    let mut first = 0;
+    for plan in plans {
+        if run_plan(plan, first, budget(plan), &mut optimise, &mut tell)?.is_break() {
+            break;
+        }
+        first += plan.tests.len();
+    }
+    Ok(())
+}
+
+/// Runs a plan whose tests are numbered from `first`. Returns whether the run goes on.
+fn run_plan(
+    plan: &Plan<'_>,
+    first: usize,
+    budget: Option<Duration>,
+    mut optimise: impl FnMut(Slow) -> Result<Vec<Test>, Error>,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+) -> Result<ControlFlow<()>, Error> {
+    let mut flow = ControlFlow::Continue(());
     let entry = |(index, test)| Entry { index, test, is_postponed: false, first_pass: None };
-    let mut entries: Vec<Entry> = plan.tests.iter().cloned().enumerate().map(entry).collect();
+    let mut entries: Vec<Entry> = (first..).zip(plan.tests.iter().cloned()).map(entry).collect();
     let (mut cutoff, mut ends) = (plan.cutoff, budget.and_then(|budget| SystemTime::now().checked_add(budget)));
     while !entries.is_empty() {
         let tests = with_turns(&entries, plan.threads, ends);
         let has_failed = round(&Plan { cutoff: cutoff.take(), ..plan.with(&tests) }, &mut entries, &mut tell)?;
         let is_interrupted = plan.interrupt.wish() != Wish::GoOn;
         if is_interrupted || has_failed && plan.on_failure == OnFailure::Stop {
+            flow = ControlFlow::Break(());
             // After a failure, each test that has started still gets a result.
             for entry in entries.extract_if(.., |entry| is_interrupted || !entry.waits_for_model()) {
                 let Some(mut run) = entry.first_pass else { continue };
@@ -91,7 +115,7 @@ pub(crate) fn run(
             }
         }
     }
-    Ok(())
+    Ok(flow)
 }
 
 /// Runs a plan with one test for each entry, and removes the entries that end. Returns whether a test has failed.
@@ -182,6 +206,7 @@ mod tests {
     }
 
     /// Runs these shell scripts as the delay tests of a provisional build, and lists the events. In the optimised build, all tests pass.
+    /// Each plan has two tests.
     fn events(bodies: &[&str], patience: Duration) -> String {
         let directory = tempfile::tempdir().unwrap();
         let optimised = script(directory.path(), "optimised", &passes());
@@ -208,7 +233,8 @@ mod tests {
             }
             Ok(())
         };
-        run(&plan, None, |_| Ok(vec![optimised.clone()]), tell).unwrap();
+        let plans: Vec<_> = plan.tests.chunks(2).map(|tests| plan.with(tests)).collect();
+        run(&plans, |_| None, |_| Ok(vec![optimised.clone()]), tell).unwrap();
         events.join(" ")
     }
 
@@ -223,6 +249,12 @@ mod tests {
     fn a_test_that_is_killed_for_its_memory_causes_no_second_build() {
         let greedy = format!("{}; exec sleep 1000", crate::run::tests::agreeing("null", 1));
         assert_eq!(events(&[&greedy], Duration::from_hours(1)), "Started(0) Ended(0)");
+    }
+
+    #[test]
+    fn tests_are_numbered_across_plans() {
+        let events = events(&[&passes(), &passes(), "exit 1", &passes()], Duration::from_hours(1));
+        assert_eq!(events, "Started(0) Ended(0) Started(1) Ended(1) Started(2) Failed(2)");
     }
 
     #[test]

@@ -142,11 +142,11 @@ impl UnchangedArgs {
             return Ok(());
         };
         Err(Error::Usage(format!(
-            "{name} applies only to unchanged tests, and this run has only delay tests; add --unchanged to explore the ordinary tests"
+            "{name} applies only to unchanged tests, and this run has only delay tests; add --all-tests to explore the ordinary tests too"
         )))
     }
 
-    /// Refuses the options of delay tests in a run with unchanged tests, which would ignore them.
+    /// Refuses the options of delay tests in a run with only unchanged tests, which would ignore them.
     pub(crate) fn refuse_exhaustive_options(TestArgs { search, runner, .. }: &TestArgs) -> Result<(), Error> {
         let options = [
             ("--mode", search.mode.as_ref().is_some_and(|mode| mode != "ss")),

@@ -1,9 +1,10 @@
 //! The settings file: the servers of unchanged tests, and what holds for the tests that a filter chooses.
 
 use crate::{
-    build::workspace::Workspace,
+    build::{instrument, workspace::Workspace},
     cli::{
         Flavor, RiskName, Time,
+        cargo::CargoArgs,
         filterset::Filterset,
         named_server::{NamedServer, without_passwords},
         parse_size,
@@ -25,8 +26,10 @@ use std::{
 pub(super) const FILE: &str = ".config/delay.toml";
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
 struct File {
+    #[serde(default)]
+    all_tests: bool,
     #[serde(default)]
     overrides: Vec<Entry>,
     #[serde(default)]
@@ -144,6 +147,7 @@ impl TryFrom<String> for Pair {
 #[derive(Debug)]
 pub(crate) struct SettingsFile<'a> {
     workspace: &'a Workspace,
+    all_tests: bool,
     entries: Vec<Entry>,
     servers: Vec<NamedServer>,
 }
@@ -159,8 +163,13 @@ impl<'a> SettingsFile<'a> {
                 toml::from_str(&text).map_err(|error| io::Error::other(without_passwords(&error.to_string())))
             }),
         };
-        let File { overrides, servers } = file.map_err(|error| Error::File { path, error })?;
-        Ok(Self { workspace, entries: overrides, servers })
+        let File { all_tests, overrides, servers } = file.map_err(|error| Error::File { path, error })?;
+        Ok(Self { workspace, all_tests, entries: overrides, servers })
+    }
+
+    /// Applies the key `all-tests`, unless a flag selects one kind of test. The file is also read on platforms without the simulator.
+    pub(crate) fn select_kinds(&self, cargo: &mut CargoArgs) {
+        cargo.all_tests |= self.all_tests && !cargo.is_unchanged() && instrument::is_supported(self.workspace);
     }
 
     /// The path of a socket is from the workspace's directory.

@@ -42,6 +42,9 @@ pub(super) fn explore<R: Runner>(
     }
     let delays = coverage.complete.map(|bound| bound.delays as u64).filter(|delays| *delays > 0);
     survey.races.claims.push(name);
-    survey.races.claims.extend(delays.map(|delays| format!("one seed complete up to {}", count(delays, "delay"))));
+    survey
+        .races
+        .claims
+        .extend(delays.map(|delays| format!("exhaustive up to {} for one seed", count(delays, "delay"))));
     Ok(())
 }

@@ -59,7 +59,7 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) ->
     }
     races.claims.extend(driver.oracle.oversized.iter().cloned());
     if !masked.is_empty() {
-        races.claims.push(format!("masks on the results of {}", count(masked.len() as u64, "call")));
+        races.claims.push(format!("varying fields ignored in {}", count(masked.len() as u64, "call")));
         races
             .lines
             .push(format!("masked, because they differ between runs of one serial order: {}", masked.join("; ")));

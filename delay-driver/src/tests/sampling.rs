@@ -45,7 +45,9 @@ fn the_numbers_of_a_statement_are_those_of_the_log() {
         assert_eq!(distinct(&fake.log), schedules);
         let details = format!("{schedules} schedules with up to 1 delay, at {tried} of 40 places;");
         assert!(statement.details().starts_with(&details), "{statement:?}");
-        let summary = format!("inconclusive: {tried} of 40 places tried in {schedules} schedules (see --samples)");
+        let summary = format!(
+            "inconclusive: {schedules} schedules tried {tried} of the 40 places in your code that a pass needs (see --samples)"
+        );
         assert_eq!(statement.summary(), summary);
     }
 }
@@ -73,14 +75,14 @@ fn a_default_search_ends_sooner_once_its_highest_bound_is_complete() {
     let search =
         |is_deterministic| statement(Fake { is_deterministic, steps: 20_000, ..Fake::new(8) }, Budget::default());
     let ((complete, shorter), (_, longer)) = (search(true), search(false));
-    assert!(complete.summary().ends_with("complete up to 2 delays"), "{complete:?}");
+    assert!(complete.summary().ends_with("exhaustive up to 2 delays for one seed"), "{complete:?}");
     assert!(shorter.log.len() < longer.log.len() / 2, "{} and {}", shorter.log.len(), longer.log.len());
 }
 
 #[test]
 fn a_long_test_gets_its_baseline_from_a_sweep() {
     let (statement, fake) = statement(Fake { steps: 1_000_000, ..Fake::new(200) }, samples(2));
-    assert_eq!(statement.summary(), "2 schedules; a delay at each call that races");
+    assert_eq!(statement.summary(), "2 schedules; each racing call was delayed");
     assert_eq!(fake.delayed_places(|_| true).len(), 200);
 }
 
@@ -88,7 +90,10 @@ fn a_long_test_gets_its_baseline_from_a_sweep() {
 fn the_places_that_a_sweep_reveals_belong_to_the_baseline() {
     let long = || Fake { steps: 1_000_000, hidden_places: 3, ..Fake::new(200) };
     let summary = statement(long(), samples(2)).0.summary();
-    assert_eq!(summary, "inconclusive: 200 of 203 places tried in 2 schedules (see --samples)");
+    assert_eq!(
+        summary,
+        "inconclusive: 2 schedules tried 200 of the 203 places in your code that a pass needs (see --samples)"
+    );
     let (statement, fake) = statement(long(), samples(3));
     assert!(statement.doubts.is_empty() && fake.delayed_places(|_| true).len() == 203, "{statement:?}");
 }
@@ -145,7 +150,16 @@ fn a_nondeterministic_test_has_no_complete_bound() {
 #[test]
 fn a_test_without_a_choice_runs_once() {
     let (statement, fake) = statement(Fake { facts: Vec::new(), ..Fake::new(0) }, Budget::default());
-    assert_eq!((statement.summary().as_str(), fake.log.len()), ("1 schedule; sequential; it offers no choice", 1));
+    assert_eq!(
+        (statement.summary().as_str(), fake.log.len()),
+        ("1 schedule; sequential; there is no other order to try", 1)
+    );
+}
+
+#[test]
+fn threads_that_share_nothing_are_not_sequential() {
+    let summary = statement(Fake::new(0), Budget::default()).0.summary();
+    assert!(summary.ends_with("; nothing raced") && !summary.contains("sequential"), "{summary}");
 }
 
 #[test]
@@ -158,9 +172,9 @@ fn a_slow_test_gets_schedules_for_its_own_places_and_a_quick_one_for_its_depende
         assert!((0..own_places).all(|place| delayed.contains(&place)), "{delayed:?}");
         (statement.summary(), distinct(&fake.log), delayed.len())
     };
-    let [sequential, few, many] = [0, 3, 12].map(|own_places| search(1_000_000, own_places));
-    assert_eq!(sequential, ("4 schedules; sequential".to_owned(), 5, 0));
-    assert!(few.1 < 20 && few.1 * 2 < many.1 && !few.0.contains("sequential"), "{few:?} {many:?}");
+    let [none, few, many] = [0, 3, 12].map(|own_places| search(1_000_000, own_places));
+    assert_eq!(none, ("4 schedules; no race seen in your own code".to_owned(), 5, 0));
+    assert!(few.1 < 20 && few.1 * 2 < many.1 && !few.0.contains("no race"), "{few:?} {many:?}");
     assert_eq!(search(1_000, 0).2, 100);
 }
 

@@ -89,7 +89,11 @@ impl Bounded {
     }
 
     pub(super) fn words(&self) -> String {
-        format!("any schedule with up to {}{}", count(self.delays.into(), "delay"), self.scope(" of virtual time"))
+        format!("any schedule with {}", self.extent())
+    }
+
+    pub(super) fn extent(&self) -> String {
+        format!("up to {}{}", count(self.delays.into(), "delay"), self.scope(" of virtual time"))
     }
 
     fn scope(&self, unit: &str) -> String {
@@ -111,8 +115,8 @@ impl Baseline {
     pub(super) fn progress(&self) -> String {
         let all = count(self.schedules + self.pending + self.cut, "schedule");
         match self.schedules {
-            0 => "the default schedule did not run far enough".to_owned(),
-            done => format!("the baseline ran {done} of its {all}"),
+            0 => "even the first schedule was cut short".to_owned(),
+            done => format!("it ran {done} of the {all} that a pass needs"),
         }
     }
 }
@@ -149,6 +153,24 @@ fn rounded_down(nanos: u64) -> Duration {
 mod tests {
     use super::*;
     use crate::settings::Settings;
+
+    #[test]
+    fn the_line_of_a_pass_has_one_bound_and_every_limit() {
+        let baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
+        let mut coverage = Coverage { baseline, probed: 80, ..Coverage::new(&Settings::default()) };
+        assert_eq!(coverage.pass_line(&Stop::Time), "no failure found in 87 schedules");
+        coverage.add_bound(Bounded { delays: 1, states: 1, steps: 9, reach: None, idle: None });
+        coverage.add_bound(Bounded { delays: 3, states: 1, steps: 9, reach: Some(2_000_000), idle: None });
+        assert_eq!(coverage.pass_line(&Stop::Time), "no failure found with up to 1 delay");
+        coverage.max_delays = Some(3);
+        coverage.totals.one_fault = Some(FaultReach { schedules: 9, before: None, delays: None, assumptions: 0 });
+        coverage.totals.corners = Corner::Hashed.bit() | Corner::NoReturn.bit();
+        assert_eq!(
+            coverage.pass_line(&Stop::Time),
+            "no failure found with up to 3 delays in the first 2ms of virtual time, or any one fault at any step\n  \
+             std's `HashMap` was only tried in the iteration order of this seed\n  the body never returned"
+        );
+    }
 
     #[test]
     fn only_bounds_that_no_other_includes_are_kept() {

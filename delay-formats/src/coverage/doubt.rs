@@ -46,12 +46,12 @@ impl Doubt {
     pub fn reason(self) -> &'static str {
         match self {
             Self::Unfinished => "the search did not finish",
-            Self::CutOff => "a task was cut off",
+            Self::CutOff => "a task does something that delay cannot follow",
             Self::AllCut => "no execution ended",
-            Self::Uncontrolled => "partly uncontrolled",
+            Self::Uncontrolled => "code that delay does not control woke a task",
             Self::Races => "some races were not explored",
             Self::Inputs => "some inputs were not tried",
-            Self::SetOnce => "a static can be set only once",
+            Self::SetOnce => "only the first execution found a static `OnceLock` empty",
             Self::NoReturn => Corner::NoReturn.line(),
             Self::UnmatchedLink => "the faults of a link were never tried",
             Self::UnreleasedLink => "a held message was never released",

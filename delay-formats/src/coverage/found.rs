@@ -22,7 +22,12 @@ impl Coverage {
     pub(super) fn until_found(&self) -> String {
         let visited = match (self.mode, self.cache) {
             (Mode::Random, _) => return format!("found after {}", count(self.executions, "execution")),
-            (Mode::Ss, _) => return format!("found in a sample with {}", count(u64::from(self.bound), "departure")),
+            (Mode::Ss, _) => {
+                return format!(
+                    "found in a sample with {} from the default order",
+                    count(u64::from(self.bound), "departure")
+                );
+            }
             _ if self.reduction == Reduction::Dpor => count(self.executions, "execution"),
             (_, Cache::Off) => count(self.executions, "execution"),
             (_, Cache::State | Cache::StateExplorer) => count(self.states, "state"),

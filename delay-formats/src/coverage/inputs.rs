@@ -67,11 +67,11 @@ impl Coverage {
                 }
                 Gap::Solver => "the solver gave up",
                 Gap::Uninterruptible => {
-                    "a comparison could not be a choice (in a destructor, or beside a pending `choose` or a contended std lock)"
+                    "only one outcome of a comparison could be tried (move the comparison out of a destructor, and away from a pending `choose` or a contended std lock)"
                 }
                 Gap::Ways => "an assumption or an invariant has too many branches",
             };
-            add(format!("values were left out where {why}: {places}"));
+            add(format!("some values of the inputs were not tried, because {why}: {places}"));
         }
     }
 }

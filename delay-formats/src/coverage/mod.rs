@@ -367,10 +367,10 @@ impl Coverage {
     fn sampled(&self) -> String {
         let from = match self.sampled_frontier {
             0 => String::new(),
-            n => format!(" from {} of the frontier, each further delay counted from there", count(n, "state")),
+            n => format!(" from {} at which the search had stopped, with delays counted from there", count(n, "state")),
         };
         let mut text = format!(
-            "{} sampled{from}; no execution had more than {} points of choice (L = {} steps)",
+            "{} sampled{from}; no execution had more than {} points of choice or {} steps",
             count(self.strata.iter().map(|stratum| stratum.samples).sum(), "execution"),
             self.choices,
             self.longest
@@ -434,7 +434,7 @@ impl Coverage {
         self.of_inputs(stop, &mut add);
         self.left_open(&mut add);
         if let Some(Alike { count, apart: Some(why) }) = &self.totals.copies {
-            add(format!("{count} identical tasks are told apart in all states: {why}"));
+            add(format!("{count} identical tasks are told apart in all states, which makes the search larger: {why}"));
         }
         if let Some(looked) = &self.lassos {
             add(self.loops(stop, looked));
@@ -448,7 +448,7 @@ impl Coverage {
         let has_cache = self.cache != Cache::Off && self.reduction == Reduction::None;
         if self.states > 0 && has_cache && matters {
             add(format!(
-                "a {}-bit fingerprint hid a state with probability at most {}",
+                "a collision of {}-bit hashes hid a state with probability at most {} (see `fingerprints`)",
                 self.fingerprints.bits(),
                 probability(self.collision_chance())
             ));
@@ -460,7 +460,7 @@ impl Coverage {
         self.remarks(&mut add);
         // What was refused was not looked at.
         if !self.met_choice && self.totals.inputs.is_none() && !matches!(stop, Stop::Irreducible(_)) {
-            add("warning: no choice was met, so the test has only one execution: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
+            add("warning: there was nothing to schedule, so the test has only one execution: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
         }
         self.corners(is_claimed, &mut add);
     }
@@ -489,7 +489,7 @@ impl Coverage {
             let who = self.totals.woken_first.as_deref().unwrap_or("a task");
             let wakes = count(self.totals.foreign_wakes, "wake");
             add(format!(
-                "partly uncontrolled: {wakes} came from code that delay does not control, and the first one woke {who}"
+                "partly uncontrolled: {wakes} came from code that delay does not control, and the first one woke {who}; use delay's threads, sockets and channels there, or write a `#[tokio::test]`"
             ));
         }
         if let Some(endpoint) = &self.totals.unbound {
@@ -504,11 +504,14 @@ impl Coverage {
             let events = count(self.totals.unheard, "event");
             let first = self.totals.unheard_first.as_deref().unwrap_or("an event");
             add(format!(
-                "{events} announced and heard by no monitor, the first of type {first}: register a monitor for that type"
+                "{events} announced that no monitor receives, the first of type {first}: register a monitor for that type"
             ));
         }
         if self.totals.unseen > 0 {
-            add(format!("{} observed and looked at by no invariant", count(self.totals.unseen, "value")));
+            add(format!(
+                "{} observed, but no invariant takes that type: register one",
+                count(self.totals.unseen, "value")
+            ));
         }
     }
 }

@@ -50,7 +50,7 @@ impl Coverage {
             return Some("no states were merged: tasks share memory that delay does not see".to_owned());
         }
         let all = if others.is_empty() { (*last).to_owned() } else { format!("{} and {last}", others.join(", ")) };
-        Some(format!("executed live: learned execution does not cover {all}"))
+        Some(format!("slower search: your code ran again at every step, because of {all}"))
     }
 
     /// What is said of loops in which a monitor stays hot.
@@ -59,7 +59,7 @@ impl Coverage {
         let graph = format!("{} and {}", count(states, "state"), count(transitions, "transition"));
         match unconfirmed {
             0 if self.is_complete(stop) && self.shared.is_none() => {
-                format!("no fair loop stays hot: checked all {graph}")
+                format!("no fair loop stays hot, so no monitor waits for ever: checked all {graph}")
             }
             0 => format!(
                 "found no fair loop in which a monitor stays hot in the {graph} visited; other states were not checked"

@@ -19,11 +19,8 @@ impl Coverage {
             Some(doubt) => format!("inconclusive: {}", self.cause(doubt, stop)),
             None => self.claim(stop, if conditions.is_empty() { "" } else { ", except as noted" }),
         };
-        if let Part::Of(shard) = self.part
-            && !shard.is_whole()
-        {
-            headline =
-                format!("{headline} (shard {} of {}; `cargo delay merge` joins them)", shard.number(), shard.of());
+        if let Some(remark) = self.shard_remark() {
+            headline = format!("{headline} ({remark})");
         }
         if self.has_met(Corner::NoReturn) && doubt != Some(Doubt::NoReturn) {
             headline.extend(["; ", Corner::NoReturn.line()]);
@@ -35,6 +32,47 @@ impl Coverage {
         let first = (advice.is_none() && !conditions.is_empty()).then(|| conditions.remove(0));
         let rest = (!conditions.is_empty()).then(|| conditions.join("; "));
         [Some(headline), advice, first, rest].into_iter().flatten().collect::<Vec<_>>().join("\n  ")
+    }
+
+    /// A pass as the command shows it: the main claim, and then one line for each limit of that claim, which becomes a footnote.
+    #[doc(hidden)]
+    pub fn pass_line(&self, stop: &Stop) -> String {
+        let mut limits = self.conditions(None);
+        let mut claim = if self.passes_by_baseline(stop) && !self.is_complete(stop) {
+            limits.extend(self.baseline.as_ref().and_then(|baseline| Some(baseline.long_wait.as_ref()?.words())));
+            self.main_claim()
+        } else {
+            self.claim(stop, if limits.is_empty() { "" } else { ", except as noted" })
+        };
+        if let Some(held) = self.totals.conditions.all_held() {
+            claim.extend([", and ", &held]);
+        }
+        limits.extend(self.has_met(Corner::NoReturn).then(|| Corner::NoReturn.line().to_owned()));
+        limits.extend(self.shard_remark());
+        // Beside a `PASS`, the label would read like the result `OPEN`.
+        let limits = limits.iter().map(|limit| limit.trim_start_matches("still open: "));
+        [claim.as_str()].into_iter().chain(limits).collect::<Vec<_>>().join("\n  ")
+    }
+
+    /// The bound that the test has asked for, or else the one that reaches furthest, and the single faults. Without those, the work done.
+    fn main_claim(&self) -> String {
+        let asked = self.bounds().find(|bound| self.max_delays == Some(bound.delays));
+        let delays = asked.or(self.bounds().find(|bound| bound.delays > 0)).map(|bound| bound.extent());
+        let covered: Vec<String> = delays.into_iter().chain(self.swept_faults().map(|(faults, _)| faults)).collect();
+        if !covered.is_empty() {
+            return format!("no failure found with {}", covered.join(", or "));
+        }
+        let schedules = self.baseline.as_ref().map_or(0, |baseline| baseline.schedules) + self.probed;
+        let visited = (self.executions > 0 || schedules == 0).then(|| self.size());
+        let work: Vec<String> =
+            visited.into_iter().chain((schedules > 0).then(|| count(schedules, "schedule"))).collect();
+        format!("no failure found in {}", work.join(" and "))
+    }
+
+    fn shard_remark(&self) -> Option<String> {
+        let Part::Of(shard) = self.part else { return None };
+        (!shard.is_whole())
+            .then(|| format!("shard {} of {}; `cargo delay merge` joins them", shard.number(), shard.of()))
     }
 
     /// It names no number of delays: the schedule has its own, once it is minimised.

@@ -111,5 +111,8 @@ pub fn dormant_pin(path: &str, why: &str) -> String {
 
 /// The warning about a pin whose incident cannot be staged, because most of what the pin has recorded is gone.
 pub fn stale_pin(path: &str, why: &str) -> String {
-    format!("the pin {path} is stale: {why}\n  `{}` removes it", suggested("pin --prune"))
+    format!("the pin {path}{STALE}{why}\n  `{}` removes it", suggested("pin --prune"))
 }
+
+/// The words by which `--strict` recognises [`stale_pin`], also in a saved report.
+pub const STALE: &str = " is stale: ";

@@ -109,5 +109,5 @@ fn a_late_reading_of_the_clock_is_learnt() {
         }
         let _ = Instant::now();
     });
-    assert!(report.is_complete() && !report.sentences().contains("executed live"), "{}", report.sentences());
+    assert!(report.is_complete() && !report.sentences().contains("slower search"), "{}", report.sentences());
 }

@@ -91,7 +91,7 @@ fn what_was_saved_survives_a_crash_whether_learned_or_live() {
         let checker = checker(Faults::NONE.crash(1).restart(1)).execution(execution);
         let report = checker.check(|| async { count_from::<true>(5) });
         assert!(report.is_complete(), "{}", report.sentences());
-        assert!(execution == Execution::Live || !report.sentences().contains("executed live"));
+        assert!(execution == Execution::Live || !report.sentences().contains("slower search"));
         report.coverage.states
     });
     assert_eq!(states[0], states[1]);

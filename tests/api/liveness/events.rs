@@ -68,7 +68,7 @@ fn a_monitor_hears_what_it_was_told_to_hear() {
     let report = exhaustive().check(|| both(false));
     passes(&report);
     assert!(
-        report.sentences().contains("announced and heard by no monitor, the first of type Received"),
+        report.sentences().contains("announced that no monitor receives, the first of type Received"),
         "{}",
         report.sentences()
     );

@@ -89,7 +89,7 @@ where
 #[track_caller]
 fn finds_none(report: &Report) {
     passes(report);
-    assert!(report.sentences().contains("no fair loop stays hot: checked all "), "{}", report.sentences());
+    assert!(report.sentences().contains("no monitor waits for ever: checked all "), "{}", report.sentences());
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn a_stopped_search_claims_nothing_of_what_it_does_not_know() {
     let report = exhaustive().probes(false).max_steps(1_000).endless(true).max_states(3).check(|| token(false));
     assert_eq!(report.stop, Stop::States);
     assert!(report.sentences().contains("other states were not checked"), "{}", report.sentences());
-    assert!(!report.sentences().contains("no fair loop stays hot:"), "{}", report.sentences());
+    assert!(!report.sentences().contains("no monitor waits for ever:"), "{}", report.sentences());
 }
 
 mod fairness {

@@ -59,6 +59,6 @@ fn wider_fingerprints_visit_the_same_states() {
         assert_eq!(short.coverage.states, wide.coverage.states);
         assert_eq!(short.coverage.transitions, wide.coverage.transitions);
         assert!(wide.coverage.collision_chance() < short.coverage.collision_chance() / 1e19);
-        assert!(wide.sentences().contains("a 128-bit fingerprint hid a state with probability at most"));
+        assert!(wide.sentences().contains("a collision of 128-bit hashes hid a state with probability at most"));
     }
 }

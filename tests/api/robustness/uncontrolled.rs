@@ -108,5 +108,5 @@ fn a_checker_inside_a_test_body_is_refused() {
 fn a_search_that_met_no_choice_warns() {
     let report = Checker::new().check(|| async {});
     let said = report.sentences();
-    assert!(said.contains("warning: no choice was met"), "{said}");
+    assert!(said.contains("warning: there was nothing to schedule"), "{said}");
 }

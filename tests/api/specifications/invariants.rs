@@ -116,7 +116,7 @@ fn values_without_an_invariant_are_told() {
     let report = exhaustive().check(|| async {
         observe("x", 1);
     });
-    assert!(report.sentences().contains("observed and looked at by no invariant"), "{}", report.sentences());
+    assert!(report.sentences().contains("observed, but no invariant takes that type"), "{}", report.sentences());
 }
 
 #[test]

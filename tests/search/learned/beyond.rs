@@ -22,8 +22,12 @@ const LATE: &str = "invariants registered in the middle of an execution";
 fn reasons(report: &Report) -> String {
     report.assert_passed();
     let sentences = report.sentences();
-    let lines = sentences.lines().filter_map(|line| line.strip_prefix("  executed live: "));
-    lines.map(|line| line.strip_prefix("learned execution does not cover ").expect("there is one form of it")).collect()
+    let lines = sentences.lines().filter_map(|line| line.strip_prefix("  slower search: "));
+    lines
+        .map(|line| {
+            line.strip_prefix("your code ran again at every step, because of ").expect("there is one form of it")
+        })
+        .collect()
 }
 
 /// What a search with the default settings says of a program that does this after a turn, beside others.

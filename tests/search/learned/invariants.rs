@@ -30,7 +30,7 @@ fn every_combination_that_can_be_shown_is_looked_at() {
         let [learned, live] = [Execution::Learned, Execution::Live].map(|execution| {
             let report = Checker::new().execution(execution).check(async || together(3, forbidden));
             report.assert_passed();
-            assert!(report.is_complete() && !report.sentences().contains("executed live"), "{}", report.sentences());
+            assert!(report.is_complete() && !report.sentences().contains("slower search"), "{}", report.sentences());
             (report.coverage.states, report.coverage.transitions, report.coverage.totals.executions)
         });
         assert_eq!((learned.0, learned.1), (live.0, live.1));
@@ -55,7 +55,7 @@ fn what_several_show_under_one_name_is_what_the_last_has_shown() {
             }
         });
         report.assert_passed();
-        assert!(report.is_complete() && !report.sentences().contains("executed live"), "{}", report.sentences());
+        assert!(report.is_complete() && !report.sentences().contains("slower search"), "{}", report.sentences());
         (report.coverage.states, report.coverage.transitions)
     });
     assert_eq!(learned, live);

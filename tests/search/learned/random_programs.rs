@@ -25,7 +25,8 @@ fn numbers_of_shared(program: &shared_programs::Program, execution: Execution) -
     let report = bounded(checker, execution).check(|| async { shared_programs::start(program) });
     if execution == Execution::Learned {
         let sentences = report.sentences();
-        let why = sentences.split("learned execution does not cover ").nth(1).and_then(|why| why.lines().next());
+        let why =
+            sentences.split("your code ran again at every step, because of ").nth(1).and_then(|why| why.lines().next());
         let is_order = why == Some("a timeout or biased select! around a future that is already ready");
         assert!(why.is_none() || is_order, "{program:?}: {sentences}");
     }

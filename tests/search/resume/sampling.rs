@@ -82,7 +82,7 @@ fn samples_from_a_frontier_go_on_from_the_same_frontier() {
     let saved: Vec<&Saved> = whole.saved.iter().map(|(_, saved)| saved).collect();
     assert!(matches!(saved[..], [Saved::Exhaustive(_), Saved::Sampling(_)]), "each part is saved");
     let text = whole.outcome.coverage.sentences(whole.stop());
-    assert!(text.contains("visited so far") && text.contains("of the frontier"), "{text}");
+    assert!(text.contains("visited so far") && text.contains("at which the search had stopped"), "{text}");
     let (stopped, took) = in_parts(settings, 150, Some(60));
     assert!(took > 1, "{took}");
     assert!(stopped.end() == whole.end());

@@ -24,6 +24,7 @@ use crate::{
     run::{
         RunEvent,
         outcome::{End, Leave, Status, Story, TestRun},
+        strict::{self, Allowed},
     },
     suite::discover::Test,
 };
@@ -37,12 +38,12 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 /// Where the settings say that a test expects a failure.
 const EXPECT: &str = "expect";
 
-/// A verdict, what was covered, and a summary where the first line of the coverage is not the claim.
+/// A verdict, what was covered, and its summary.
 type Judged = (Verdict, String, Option<String>);
 
 /// Puts the reports named on the command line together.
 pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let MergeArgs { reports, export } = arguments;
+    let MergeArgs { reports, strict, export } = arguments;
     let mut export = Export::new(export, &PathBuf::new())?;
     let read = |path: &PathBuf| Ok((path.clone(), SavedReport::load(path)?));
     let mut reports: Vec<Read> = reports.iter().map(read).collect::<Result<_, ReportError>>()?;
@@ -63,14 +64,20 @@ pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, 
     let mut report = Report::new(&tests, 0, terminal, Meter::Silent);
     export.begin(&tests)?;
     report.begin()?;
-    for (index, run) in runs.into_iter().enumerate() {
+    let saved = reports.iter().flat_map(|(_, report)| &report.tests);
+    let may_be_open: Vec<String> =
+        saved.filter(|test| test.finished.as_ref().is_some_and(strict::allows_open)).map(SavedTest::label).collect();
+    for (index, mut run) in runs.into_iter().enumerate() {
+        if *strict {
+            strict::judge(&mut run, Allowed { risk: false, open: may_be_open.contains(&tests[index].label()) });
+        }
         let ended = RunEvent::Ended(index, Box::new(run));
         export.tell(&tests, &ended)?;
         report.tell(ended)?;
     }
     let summary = report.finish()?;
     export.finish(&tests, &summary)?;
-    Ok(if summary.failures.is_empty() { Code::Ok } else { Code::TestFailed })
+    Ok(if summary.fails() { Code::TestFailed } else { Code::Ok })
 }
 
 /// Whether the reports, in order of their shards, are all of one run.
@@ -296,7 +303,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<Judged, String> {
             (Verdict::Error { kind: ErrorKind::Inconclusive, message }, text, None)
         }
         Some(doubt) => (Verdict::Unfinished, doubt.qualify(&text), None),
-        None => (Verdict::Passed, text, coverage.passes_by_baseline(&stop).then(|| coverage.summary(&stop))),
+        None => (Verdict::Passed, text, Some(coverage.pass_line(&stop))),
     })
 }
 
@@ -470,7 +477,7 @@ mod tests {
         });
         let all = together(&reports.each_ref().map(|report| (report.part(), &report.tests[0])));
         assert_eq!(all.status(), Status::Passed);
-        let claim = "no failure found with any one fault in the first 3s; also tried: 7 baseline schedules, 80 samples";
+        let claim = "no failure found with any one fault in the first 3s";
         assert_eq!(all.story.finished.unwrap().summary.as_deref(), Some(claim));
     }
 

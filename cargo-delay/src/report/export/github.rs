@@ -15,6 +15,7 @@ pub(super) fn annotation(root: &Path, test: &Test, run: &TestRun) -> Option<Stri
     let status = run.status();
     let level = match status {
         Status::Passed | Status::ExpectedFailure => return None,
+        _ if run.story.is_denied => "error",
         Status::Unfinished | Status::Risk(_) | Status::Stopped => "warning",
         Status::Failed | Status::Error(_) => "error",
     };

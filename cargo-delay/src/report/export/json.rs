@@ -52,10 +52,13 @@ pub(super) fn run_finished(summary: &Summary) -> Value {
         pending: _,
         pairs,
         needs_pairs: _,
+        denied,
+        denied_open: _,
     } = summary;
     let mut event = json!({
         "type": "run-finished",
         "passed": passed,
+        "denied": denied,
         "without-choice": without_choice,
         "sequential": sequential,
         "databases-left": summary.databases_left(),

@@ -18,6 +18,7 @@ impl Junit {
         let status = run.status();
         let mut result = match status {
             Status::Passed | Status::ExpectedFailure => TestCaseStatus::success(),
+            _ if run.story.is_denied => TestCaseStatus::non_success(NonSuccessKind::Failure),
             // JUnit's only outcome that is neither red nor a pass.
             Status::Unfinished | Status::Risk(_) => TestCaseStatus::skipped(),
             Status::Failed => TestCaseStatus::non_success(NonSuccessKind::Failure),

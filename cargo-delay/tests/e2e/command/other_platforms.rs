@@ -48,10 +48,7 @@ static PROJECT: LazyLock<Project> = LazyLock::new(|| Project::new("portable", TE
 #[test]
 fn a_race_that_needs_an_interrupted_task_is_open_and_no_pass() {
     for test in ["between_two_sends", "lost_update"] {
-        PROJECT
-            .delay(&["test", "--exact", test])
-            .ends_with(0)
-            .says(&["OPEN", "still open: other tasks were not tried"]);
+        PROJECT.delay(&["test", "--exact", test]).ends_with(0).says(&["OPEN", "still open: other tasks were not run"]);
     }
 }
 

@@ -107,19 +107,20 @@ fn what_is_misspelt_is_refused() {
     outcome.says(&["invalid value 'dpro' for '--reduction <NAME>'", "a similar value exists: 'dpor'"]);
     votes.delay(&["test", "--samples", "0"]).ends_with(2).says(&["0 is not in 1.."]);
     let outcome = votes.delay(&["test", "--lib", "--run-budget", "1m"]).ends_with(2);
-    outcome.says(&["--run-budget applies only to unchanged tests", "add --unchanged"]).does_not_say("--deny");
+    outcome.says(&["--run-budget applies only to unchanged tests", "add --all-tests"]).does_not_say("--deny");
 }
 
 #[test]
 fn flags_win_over_the_attribute() {
     let votes = Project::votes();
     let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "passes", "--max-delays", "1"]).ends_with(0);
-    outcome.says(&["no failure found in any schedule with up to 1 delay"]);
+    outcome.says(&["no failure found with up to 1 delay"]);
     let outcome =
         votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--mode=pb", "--budget", "300ms"]).ends_with(0);
     outcome.says(&["OPEN", "stopped by its time budget; no failure found in"]);
-    let outcome = votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--max-states", "1000"]).ends_with(0);
-    outcome.says(&["PASS", "1,000 states", "baseline schedules"]);
+    let outcome =
+        votes.delay_in_ci(&["test", "--lib", "--exact", "takes_long", "--max-states", "1000", "-v"]).ends_with(0);
+    outcome.says(&["PASS", "1,000 states", "the baseline is complete"]);
 }
 
 #[test]

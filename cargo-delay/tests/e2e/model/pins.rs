@@ -47,6 +47,7 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     let rewritten = "#[delay::test] async fn elects() { delay::flip().await; }\n#[cfg(any())] make_test!(gated);";
     project.write("src/lib.rs", rewritten);
     project.cargo_test(&[], &["--lib"]).ends_with(0).says(&["warning: the pin", "is stale", "cargo delay pin --prune"]);
+    project.delay(&["test", "--strict"]).ends_with(100).says(&["ERROR", "is stale", "because of --strict"]);
     for test in ["gated", "gone"] {
         project.write(&format!("delay-snapshots/pinned__{test}@0.snap"), &text().replace("elects", test));
     }

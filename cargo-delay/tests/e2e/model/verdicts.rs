@@ -33,6 +33,8 @@ fn under_nextest_the_warning_goes_to_the_terminal() {
 fn both_runners_can_deny_what_the_attribute_does_not_allow() {
     let open = PROJECT.delay(&["test", "open_"]).ends_with(0);
     open.says(&["OPEN", "inconclusive: there was nothing to schedule;", "0 passed, 4 inconclusive"]);
+    let strict = PROJECT.delay(&["test", "open_", "--strict", "-q"]).ends_with(100).does_not_say("open_allowed");
+    strict.says(&["nothing to schedule", "4 inconclusive", "OPEN", "--strict fails the run because of 3 tests"]);
     let denied = PROJECT.delay(&["test", "open_", "--inconclusive=deny", "--no-fail-fast"]).ends_with(100);
     denied.says(&["ERROR", "because `inconclusive` is \"deny\"", "1 inconclusive, 3 failed"]);
     let plain = PROJECT.cargo_test(&[("DELAY_INCONCLUSIVE", "deny")], &["--lib", "open_"]).ends_with(101).stdout;

@@ -19,6 +19,7 @@ mod reports;
 mod schedules;
 mod servers;
 mod sometimes;
+mod strict;
 mod timing;
 mod tokio_programs;
 mod verdicts;

@@ -82,7 +82,7 @@ fn what_is_right_passes_and_says_how_far() {
     // That one holds only while no thread is late.
     explore_in(&GATE, "--samples 150 outlasts").ends_with(0).says(&["RISK", "is 1 ms late"]);
     let once = GATE.delay(&["test", "passes::alone", "names_its_flavor"]).ends_with(0);
-    once.says(&["1 schedule; sequential; it offers no choice", "2 passed (1 sequential)"]);
+    once.says(&["1 schedule; sequential; there is no other order to try", "2 passed (1 sequential)"]);
     let open = explore_in(&GATE, "open::").ends_with(0);
     open.says(&[
         "it calls `alarm`, which is not simulated",

@@ -40,7 +40,12 @@ impl Run<'_, '_> {
         }
         if let (None, Inconclusive::Deny, Some(strict)) = (doubt, level, report.coverage.strict_doubt(&report.stop)) {
             let claim = summary.lines().next().unwrap_or_default();
-            summary = format!("inconclusive: {}; {claim}\n  set `max_delays` to accept a bound", strict.reason());
+            let remedy = if config.max_delays.is_some() { "lower" } else { "set" };
+            summary = format!(
+                "inconclusive: {}; {claim}\n  \"deny\" demands a finished search: {remedy} `max_delays`, or replace \"deny\" \
+                 with `cargo delay test --strict`, which passes this test",
+                strict.reason()
+            );
             doubt = Some(strict);
         }
         if let Some(doubt) = doubt {
@@ -68,6 +73,7 @@ impl Run<'_, '_> {
         }
         let is_open = doubt.is_some() || config.expect == Expect::Fail;
         let mut finished = finished(if is_open { Verdict::Unfinished } else { Verdict::Passed }, Some(report));
+        let summary = if is_open { summary } else { report.coverage.pass_line(&report.stop) };
         (finished.coverage, finished.summary) = (coverage, Some(summary));
         Ended { finished, panics_with: None }
     }

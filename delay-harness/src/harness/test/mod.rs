@@ -96,7 +96,11 @@ pub fn run<'b>(test: &Test<'_>, checker: &Checker, pin: &(dyn Fn(&Pin<'_>) + Syn
         // Stands until a flag or a variable names another.
         config.explorer = "";
     }
-    let ended = run.all(config);
+    let mut ended = run.all(config);
+    if let (Some(covered), Some(Inconclusive::Allow)) = (&mut ended.finished.covered, config.inconclusive) {
+        // `--strict` heeds the attribute, but not the variable.
+        covered.settings.insert("inconclusive".to_owned(), "allow".to_owned());
+    }
     let elapsed_ms = milliseconds(clock.elapsed());
     emitter.send(Event::Finished(Finished { elapsed_ms, ..ended.finished }));
     if let Some(message) = ended.panics_with {

@@ -20,4 +20,4 @@ jobs:
       # Replace OWNER/delay with the repository that you take delay from.
       - uses: OWNER/delay@v0.4.0
         with:
-          args: --locked --budget 5m --inconclusive deny
+          args: --locked --budget 5m --strict
