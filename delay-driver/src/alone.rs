@@ -8,7 +8,7 @@ use crate::{
     driver::{Driver, Runner},
     phases::may_use_several_threads,
     random_incidents::{self, Incidents},
-    risk::Risk,
+    risk::{Risk, Search},
     strategies::Sampler,
     survey::Survey,
 };
@@ -75,7 +75,7 @@ fn phase_settings(survey: &Survey) -> impl Iterator<Item = Settings> {
     let has_threads = may_use_several_threads(&survey.first);
     let phases = [
         Some(survey.default.settings.clone()),
-        has_threads.then(|| Risk::excluded(&Risk::SIDE_SEARCHES, &survey.requested)),
+        has_threads.then(|| Risk::excluded(Risk::of(Search::Side), &survey.requested)),
         survey.lateness_settings().map(|it| it.with(Switch::AsWritten)),
         survey.lateness_settings().filter(|_| has_threads),
         survey.yield_settings(),

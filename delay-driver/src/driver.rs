@@ -1,8 +1,8 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
 use crate::{
-    budget::Budget, excuse::SetAside, execution::Execution, fault_counts::FaultCounts, names::name_requests,
-    oracle::Oracle, outside::Outside, signature::KnownFailures,
+    accepted::Accepted, budget::Budget, excuse::SetAside, execution::Execution, fault_counts::FaultCounts,
+    names::name_requests, oracle::Oracle, outside::Outside, signature::KnownFailures,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{
@@ -38,6 +38,11 @@ pub trait Runner {
     /// The test's budget has grown, so whoever watches its time has to start counting again.
     fn renew_deadline(&self) {}
 
+    /// How a narrated `execution` fails, in words that outlast edits. The `expected` panics are those of a passing execution.
+    fn symptom(&self, execution: &Execution, _expected: &[u32]) -> io::Result<String> {
+        Ok(execution.returned_error().unwrap_or_default())
+    }
+
     /// Whether the constants of the test's binary hold `word`.
     fn is_constant(&mut self, _word: &str) -> bool {
         true
@@ -68,6 +73,7 @@ pub struct Driver<R> {
     pub(crate) probes: HashMap<(Schedule, u64), Rc<Execution>>,
     pub(crate) oracle: Oracle,
     pub set_aside: SetAside,
+    pub accepted: Accepted,
     /// The faults of the schedules that searches for failures have run.
     pub faults: FaultCounts,
     pub(crate) known: KnownFailures,
@@ -89,6 +95,7 @@ impl<R: Runner> Driver<R> {
             probes: HashMap::new(),
             oracle: Oracle::default(),
             set_aside: SetAside::default(),
+            accepted: Accepted::default(),
             faults: FaultCounts::default(),
             known: KnownFailures::default(),
             fails_for_its_flavor: None,
@@ -104,8 +111,8 @@ impl<R: Runner> Driver<R> {
         self.budget.baseline_time().saturating_sub(self.runner.elapsed())
     }
 
-    /// Runs a schedule and judges its execution.
-    pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
+    /// Runs a schedule, and judges its execution without comparing it with serial orders or excusing it.
+    pub(crate) fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
         let mut execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
         for _ in 0..MISSED_CHILD_RETRIES {
@@ -115,7 +122,14 @@ impl<R: Runner> Driver<R> {
         }
         execution.time = self.runner.elapsed().saturating_sub(start);
         name_requests(&mut execution, &schedule.settings, &mut |word| self.runner.is_constant(word));
+        self.accepted.remove_panics(&mut execution);
         execution.outcome = execution.judge(limits, self.passing_totals());
+        Ok(execution)
+    }
+
+    /// Runs a schedule and judges its execution.
+    pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
+        let mut execution = self.execute(schedule, limits)?;
         for Evaluation { place, name, held_after } in execution.evaluations() {
             let status = if held_after.is_some() { ConditionStatus::Held } else { ConditionStatus::NeverTrue };
             self.conditions.note(&name, &place, status);
@@ -154,9 +168,9 @@ impl<R: Runner> Driver<R> {
         self.passing.as_ref().map(|passing| passing.totals)
     }
 
-    /// The panics that a passing execution has too.
+    /// The panics that a passing execution has too, or that are accepted.
     pub fn expected_panics(&self) -> Vec<u32> {
-        self.passing.as_ref().map_or_else(Vec::new, |passing| passing.panics())
+        self.passing.iter().flat_map(|passing| passing.panics()).chain(self.accepted.panics.iter().copied()).collect()
     }
 
     /// Runs a passing schedule again, and notes the first time that the two executions differ.

@@ -53,6 +53,8 @@ pub enum Outcome {
     Failed(Failure),
     /// It has failed in a way that does not count (`set_aside.rs`).
     SetAside,
+    /// It has a finding that the user has accepted (`accepted.rs`).
+    Accepted,
     /// There is no verdict, for this reason.
     Unknown(String),
 }
@@ -119,7 +121,7 @@ impl Execution {
 
     /// Whether it has run to its end without a failure that counts.
     pub fn passes(&self) -> bool {
-        matches!(self.outcome, Outcome::Passed | Outcome::SetAside)
+        matches!(self.outcome, Outcome::Passed | Outcome::SetAside | Outcome::Accepted)
     }
 
     /// Whether it has come to a race of HTTP requests.
@@ -183,7 +185,12 @@ impl Execution {
 
     /// The code address of the panic that nobody has awaited, if that panic is the failure.
     pub fn unjoined_panic(&self) -> Option<u32> {
-        self.facts.get(&Fact::UnjoinedPanic)?.parse().ok().filter(|_| self.failure() == Some(Failure::UnjoinedPanic))
+        self.unjoined_panics().next().filter(|_| self.failure() == Some(Failure::UnjoinedPanic))
+    }
+
+    /// The code addresses of the reported panics that nobody has awaited.
+    pub fn unjoined_panics(&self) -> impl Iterator<Item = u32> {
+        self.list(Fact::UnjoinedPanic)
     }
 
     /// The code address of the first panic that is none of the `expected` ones.

@@ -10,11 +10,13 @@
 //! - [`search`] runs the schedules of one phase, which the [`strategies`] choose. `allowance.rs` says how many those are.
 //! - [`alone`] measures one strategy in place of those searches.
 //! - `set_aside.rs` decides whether a failure counts, and [`excuse`] keeps the tally of those that do not.
+//! - `naming.rs` names findings, and [`accepted`] holds those that the user has accepted.
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`incident`] replays a saved schedule, and searches around it after an edit.
 //! - `distinct.rs` lets a search go on past the failures that have been reported, which `signature.rs` tells apart.
 //! - [`statement`] says what was covered if nothing has failed.
 
+pub mod accepted;
 mod allowance;
 pub mod alone;
 pub mod budget;
@@ -29,6 +31,7 @@ mod incident_search;
 pub mod minimise;
 pub mod mismatch;
 mod names;
+mod naming;
 pub mod neighbour;
 mod oracle;
 mod outcome;

@@ -9,7 +9,7 @@ use crate::{
     driver::{Driver, Runner},
     execution::Execution,
     incident_search, races,
-    risk::Risk,
+    risk::{Risk, Search},
     search::{Pass, Searched, find_execution, find_failure},
     strategies::Sampler,
     survey::{MultiThread, Stop, Survey},
@@ -68,8 +68,7 @@ pub fn adopt<R: Runner>(
         finding.risks = [Risk::Requests].into();
     }
     let searched = survey.without_known_risks(&survey.requested);
-    let is_searched = |risk| Risk::excluded([risk], &searched) != searched;
-    if finding.risks.iter().all(is_searched) { survey.keep(finding) } else { Ok(()) }
+    if finding.risks.iter().all(|risk| risk.is_allowed_by(&searched)) { survey.keep(driver, finding) } else { Ok(()) }
 }
 
 /// Whether the other tests of the run should have their first passes before this one goes on.
@@ -148,7 +147,7 @@ fn on_several_threads<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, tu
             return Ok(());
         }
     };
-    let punctual = Risk::excluded(&Risk::SIDE_SEARCHES, &survey.requested);
+    let punctual = Risk::excluded(Risk::of(Search::Side), &survey.requested);
     while let settings = survey.without_known_risks(&punctual)
         && !settings.has(Switch::AsWritten)
     {

@@ -1,87 +1,190 @@
 //! The conditions that a test was not written for, and that the simulator tries all the same.
+//!
+//! The searches, the reports, the flags and the settings file all read the one table in this file.
 
-use delay_sim::wire::{Settings, Switch};
+use crate::execution::Execution;
+use delay_sim::wire::{Fact, Settings, Switch};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A kind of `RISK`. Those that show the most real bugs come first. Of the risks that a finding needs, the last is the one that is
-/// turned off, and that the report offers for `--without`.
-///
-/// "Add a kind of risk" in `CONTRIBUTING.md` lists the places where the compiler does not ask for a new variant.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Risk {
-    Flavor,
-    ShortIo,
-    TaskPanics,
-    SlowTasks,
-    Cancellation,
-    Yields,
-    Requests,
-    Outages,
+/// One row of the table.
+struct Row {
+    name: &'static str,
+    help: &'static str,
+    assumption: &'static str,
+    control: Control,
+    search: Search,
+    occurs_in: fn(&Execution) -> bool,
+}
+
+/// The switch that tells the simulator whether to try a condition.
+enum Control {
+    OnWith(Switch),
+    OffWith(Switch),
+}
+
+/// Which searches try a condition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Search {
+    /// The main searches choose it at single steps. Side searches and generated races leave it out.
+    Main,
+    /// It has a short phase of its own, and all other searches leave it out. `--tokio` turns it off instead of denying it.
+    Side,
+    /// It holds for whole executions, in any search.
+    Any,
+    /// It needs a scenario or an incident, so its switch means nothing to the other searches.
+    Generated,
+}
+
+macro_rules! risks {
+    ($($risk:ident $row:tt)*) => {
+        /// A kind of `RISK`. Those that show the most real bugs come first. A finding that needs several is named after the last.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        pub enum Risk {
+            $($risk),*
+        }
+
+        impl Risk {
+            pub const ALL: [Self; [$(Risk::$risk),*].len()] = [$(Self::$risk),*];
+
+            fn row(self) -> Row {
+                match self {
+                    $(Self::$risk => Row $row),*
+                }
+            }
+        }
+    };
+}
+
+risks! {
+    Flavor {
+        name: "flavor",
+        help: "A test that was written for one thread runs on several",
+        assumption: "the test runs on one thread (current_thread), but this schedule needs several threads",
+        control: Control::OffWith(Switch::AsWritten),
+        search: Search::Any,
+        occurs_in: |it| it.has(Fact::IsConverted),
+    }
+    ShortIo {
+        name: "short-io",
+        help: "A socket reads or writes fewer bytes than it could",
+        assumption: "a socket may move fewer bytes than asked, though on loopback it seldom does",
+        control: Control::OffWith(Switch::NoShortIo),
+        search: Search::Main,
+        occurs_in: |it| it.has(Fact::HasShortIo),
+    }
+    TaskPanics {
+        name: "task-panics",
+        help: "A task that nobody awaits always panics",
+        assumption: "a task panics whenever it gets that far, and nobody awaits it; the test may intend that",
+        control: Control::OffWith(Switch::NoTaskPanics),
+        search: Search::Any,
+        occurs_in: |it| it.unjoined_panic().is_some(),
+    }
+    SlowTasks {
+        name: "slow-tasks",
+        help: "A task is late, and a sleep or timeout ends meanwhile",
+        assumption: "a task is late, as on a loaded machine, and a sleep or a timeout ends meanwhile",
+        control: Control::OnWith(Switch::SlowTasks),
+        search: Search::Side,
+        occurs_in: |it| it.has(Fact::IsLate) && !it.has(Fact::Cancels) || it.has(Fact::HasLateChild),
+    }
+    Cancellation {
+        name: "cancellation",
+        help: "A timeout drops a future at one of its awaits",
+        assumption: "a timeout drops a future halfway; the test goes on, and breaks later",
+        control: Control::OnWith(Switch::Cancellation),
+        search: Search::Side,
+        occurs_in: |it| it.has(Fact::Cancels),
+    }
+    Yields {
+        name: "yields",
+        help: "tokio forces a busy task to yield",
+        assumption: "a busy task uses up its cooperative budget, and tokio makes it yield at this `await`",
+        control: Control::OnWith(Switch::Yields),
+        search: Search::Side,
+        occurs_in: |it| it.has(Fact::Yields),
+    }
+    Requests {
+        name: "requests",
+        help: "Two HTTP requests of a sequential test overlap. Only --race-requests searches for this",
+        assumption: "the test sends its requests one at a time, but two clients can send these at once",
+        control: Control::OnWith(Switch::RaceRequests),
+        search: Search::Generated,
+        occurs_in: Execution::races_requests,
+    }
+    Outages {
+        name: "outages",
+        help: "A test that allows faults meets latency, downtime or a partition of any length. `--without risks` includes this kind",
+        assumption: "real networks have latency and outages of any length; `limit_outages` states which ones the test has to survive",
+        control: Control::OffWith(Switch::NoOutages),
+        search: Search::Generated,
+        occurs_in: |it| it.has(Fact::HasUnstatedOutage),
+    }
 }
 
 impl Risk {
-    pub const ALL: [Self; 8] = [
-        Self::Flavor,
-        Self::ShortIo,
-        Self::TaskPanics,
-        Self::SlowTasks,
-        Self::Cancellation,
-        Self::Yields,
-        Self::Requests,
-        Self::Outages,
-    ];
-    /// The risks of release 0.4, which `--deny risks` and `--tokio` stand for. A later kind is denied only by its name.
+    /// The risks of release 0.4, which `--deny risks` and `--tokio` stand for. Later kinds follow them in the table.
     pub const ORIGINAL: &[Self] = Self::ALL.split_at(7).0;
     /// The risks in which a task is late.
     pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
-    /// The risks that have short searches of their own, and are left out of the others. `--tokio` turns them off instead of denying them.
-    pub const SIDE_SEARCHES: [Self; 3] = [Self::SlowTasks, Self::Cancellation, Self::Yields];
+
+    /// The risks that this kind of `search` tries.
+    pub fn of(search: Search) -> impl Iterator<Item = &'static Self> {
+        Self::ALL.iter().filter(move |risk| risk.search() == search)
+    }
+
+    /// The switches that a run without options needs.
+    pub fn default_switches() -> Vec<Switch> {
+        let rows = Self::ALL.into_iter().map(Self::row).filter(|row| row.search != Search::Generated);
+        rows.filter_map(|row| if let Control::OnWith(switch) = row.control { Some(switch) } else { None }).collect()
+    }
 
     /// `settings`, changed so that no schedule has one of the `risks`.
     pub fn excluded<'a>(risks: impl IntoIterator<Item = &'a Self>, settings: &Settings) -> Settings {
-        risks.into_iter().fold(settings.clone(), |settings, risk| match risk {
-            Self::Flavor => settings.with(Switch::AsWritten),
-            Self::ShortIo => settings.with(Switch::NoShortIo),
-            Self::TaskPanics => settings.with(Switch::NoTaskPanics),
-            Self::SlowTasks => settings.without(Switch::SlowTasks),
-            Self::Cancellation => settings.without(Switch::Cancellation),
-            Self::Yields => settings.without(Switch::Yields),
-            Self::Requests => settings.without(Switch::RaceRequests),
-            Self::Outages => settings.with(Switch::NoOutages),
+        risks.into_iter().fold(settings.clone(), |settings, risk| match risk.row().control {
+            Control::OnWith(switch) => settings.without(switch),
+            Control::OffWith(switch) => settings.with(switch),
         })
+    }
+
+    /// `settings` without the risks of the main and the side searches, except for those that are `kept`.
+    pub(crate) fn only(kept: &[Self], settings: &Settings) -> Settings {
+        Self::excluded(Self::of(Search::Main).chain(Self::of(Search::Side)).filter(|it| !kept.contains(it)), settings)
+    }
+
+    /// The name in flags, reports and the settings file.
+    pub fn name(self) -> &'static str {
+        self.row().name
+    }
+
+    /// The text for `--help`.
+    pub fn help(self) -> &'static str {
+        self.row().help
     }
 
     /// The harsher condition, as a report explains it.
     pub fn assumption(self) -> &'static str {
-        match self {
-            Self::Flavor => "the test runs on one thread (current_thread), but this schedule needs several threads",
-            Self::ShortIo => "a socket may move fewer bytes than asked, though on loopback it seldom does",
-            Self::TaskPanics => {
-                "a task panics whenever it gets that far, and nobody awaits it; the test may intend that"
-            }
-            Self::SlowTasks => "a task is late, as on a loaded machine, and a sleep or a timeout ends meanwhile",
-            Self::Cancellation => "a timeout drops a future halfway; the test goes on, and breaks later",
-            Self::Yields => "a busy task uses up its cooperative budget, and tokio makes it yield at this `await`",
-            Self::Requests => "the test sends its requests one at a time, but two clients can send these at once",
-            Self::Outages => {
-                "real networks have latency and outages of any length; `limit_outages` states which ones the test has to survive"
-            }
-        }
+        self.row().assumption
+    }
+
+    pub(crate) fn search(self) -> Search {
+        self.row().search
+    }
+
+    /// Whether schedules with these `settings` may have the condition.
+    pub(crate) fn is_allowed_by(self, settings: &Settings) -> bool {
+        Self::excluded([&self], settings) != *settings
+    }
+
+    /// Whether an `execution` has had the condition.
+    pub(crate) fn occurs_in(self, execution: &Execution) -> bool {
+        (self.row().occurs_in)(execution)
     }
 }
 
 impl fmt::Display for Risk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Flavor => "flavor",
-            Self::ShortIo => "short-io",
-            Self::TaskPanics => "task-panics",
-            Self::SlowTasks => "slow-tasks",
-            Self::Cancellation => "cancellation",
-            Self::Yields => "yields",
-            Self::Requests => "requests",
-            Self::Outages => "outages",
-        })
+        f.write_str(self.name())
     }
 }

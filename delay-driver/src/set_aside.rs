@@ -9,7 +9,7 @@
 //!    in every schedule on several threads (`phases.rs`). Or a serial order gives the outcome of the race (`serial.rs`), or the
 //!    failure is gone in real time (`rechecks.rs`).
 //!
-//! A fatal signal always counts.
+//! A fatal signal is never set aside.
 
 use crate::{
     driver::{Driver, Runner},
@@ -29,9 +29,12 @@ impl<R: Runner> Driver<R> {
         is_race_serial: bool,
         limits: Limits,
     ) -> io::Result<Rc<Execution>> {
-        let may_be_excused =
-            |it: &Failure| !matches!(it, Failure::Signal(_)) && !schedule.settings.has(Switch::NoExcuses);
-        let Some(failure) = execution.failure().filter(may_be_excused) else { return Ok(Rc::new(execution)) };
+        let failure = execution.failure().filter(|_| !schedule.settings.has(Switch::NoExcuses));
+        let Some(failure) = failure else { return Ok(Rc::new(execution)) };
+        if matches!(failure, Failure::Signal(_)) {
+            let is_accepted = self.is_accepted(schedule, &execution, limits)?;
+            return if is_accepted { self.pass_over(schedule, execution, limits) } else { Ok(Rc::new(execution)) };
+        }
         let mut in_real_time = None;
         let excuse = if is_race_serial {
             Excuse::Race
@@ -45,6 +48,8 @@ impl<R: Runner> Driver<R> {
             Excuse::Flavor
         } else if self.only_trips_guard(schedule, &execution, limits)? {
             Excuse::Timeout
+        } else if self.is_accepted(schedule, &execution, limits)? {
+            return self.pass_over(schedule, execution, limits);
         } else if let Some(paced) = self.repeat_paced(schedule, &execution, limits)? {
             in_real_time = Some(paced);
             Excuse::VirtualTime
@@ -56,6 +61,14 @@ impl<R: Runner> Driver<R> {
         self.set_aside.add(excuse, failure, execution.first_panic(&self.expected_panics()), example);
         execution.outcome = Outcome::SetAside;
         Ok(in_real_time.unwrap_or_else(|| Rc::new(execution)))
+    }
+
+    /// Marks an `execution` as accepted. A test goes on after the panic of a task, so it is judged again without that panic.
+    fn pass_over(&mut self, schedule: &Schedule, execution: Execution, limits: Limits) -> io::Result<Rc<Execution>> {
+        if execution.unjoined_panic().is_some_and(|panic| self.accepted.panics.contains(&panic)) {
+            return self.run(schedule, limits);
+        }
+        Ok(Rc::new(Execution { outcome: Outcome::Accepted, ..execution }))
     }
 
     /// Runs the example of a `failure` that was set aside, and records the events and the output.

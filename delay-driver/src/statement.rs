@@ -90,6 +90,15 @@ impl Statement {
         }
     }
 
+    /// Counts the accepted findings with these `names`, which the searches have met, in the first clause of a pass.
+    pub fn add_accepted_findings(&mut self, names: &[&str]) {
+        if !names.is_empty() {
+            let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
+            self.claim.insert_str(end, &format!(", {}", count(names.len() as u64, "accepted finding")));
+            self.lines.extend(names.iter().map(|name| format!("accepted: {name}")));
+        }
+    }
+
     /// Counts the injected `faults` in the first clause of a pass, and names the kinds that have applied nowhere.
     pub fn add_faults(&mut self, faults: &FaultCounts) {
         let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());

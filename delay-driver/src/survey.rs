@@ -1,14 +1,14 @@
 //! What is known about one test, and whether a failing schedule is a failure or a risk.
 //!
 //! A failing schedule is minimised first, and is a `RISK` if it still needs a harsher condition. The search then goes on without
-//! that condition, so that the risk hides no failure.
+//! that condition, so that the risk hides no failure. After a finding that is accepted at once, it goes on with the condition.
 
 use crate::{
     driver::{Divergence, Driver, Runner},
     execution::Execution,
     minimise::{Finding, confirm},
     random_incidents::Incidents,
-    risk::Risk,
+    risk::{Risk, Search},
     search::Searched,
     strategies::Sampler,
 };
@@ -84,7 +84,7 @@ impl Races {
 #[derive(Debug)]
 pub struct Survey {
     /// The settings that the user has asked for, with all risks that are to be searched.
-    pub(crate) requested: Settings,
+    pub requested: Settings,
     denied: BTreeSet<Risk>,
     /// The default schedule, and its passing execution.
     pub(crate) default: Schedule,
@@ -111,6 +111,7 @@ pub struct Survey {
 impl Survey {
     /// Runs the default schedule. The `denied` risks fail the test.
     pub fn begin<R: Runner>(driver: &mut Driver<R>, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
+        let requested = driver.accepted.adapt(requested);
         let mut survey = Self {
             default: Schedule::new(requested.clone(), 0, Vec::new()),
             first: Rc::default(),
@@ -129,7 +130,7 @@ impl Survey {
             sleeps_too_long: false,
         };
         loop {
-            let punctual = Risk::excluded(&Risk::SIDE_SEARCHES, &survey.requested);
+            let punctual = Risk::excluded(Risk::of(Search::Side), &survey.requested);
             let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
             let default = Sampler::new(settings, &driver.budget).next_schedule();
             let first = driver.run(
@@ -187,8 +188,13 @@ impl Survey {
         self.as_written.iter().chain(self.multi_thread_search()).chain(&self.late).chain(&self.yields)
     }
 
+    /// The risks that have ended the search for their kind.
+    pub(crate) fn unaccepted_risks(&self) -> impl Iterator<Item = &Finding> {
+        self.risks.iter().filter(|finding| !finding.is_accepted)
+    }
+
     pub(crate) fn has_outage_risk(&self) -> bool {
-        !self.is_denied(Risk::Outages) && self.risks.iter().any(|finding| finding.risks.contains(&Risk::Outages))
+        !self.is_denied(Risk::Outages) && self.unaccepted_risks().any(|finding| finding.risks.contains(&Risk::Outages))
     }
 
     pub(crate) fn is_denied(&self, risk: Risk) -> bool {
@@ -201,22 +207,22 @@ impl Survey {
         let is_alone = !first.has(Fact::HasOrders) && !first.has(Fact::HasTasks);
         let settings = if is_alone { requested.without(Switch::SlowTasks) } else { requested.clone() };
         let has_timers = first.has(Fact::UsesTime) && !first.has(Fact::PausesTime);
-        (settings.has_lateness() && has_timers).then(|| settings.without(Switch::Yields).with(Switch::NoShortIo))
+        (settings.has_lateness() && has_timers).then(|| Risk::only(&Risk::LATE, &settings))
     }
 
     /// The settings of the search with forced yields, if the test uses a resource at which tokio can force one.
     pub(crate) fn yield_settings(&self) -> Option<Settings> {
         let applies = self.requested.has(Switch::Yields) && self.first.has(Fact::UsesBudget);
-        applies.then(|| Risk::excluded(Risk::LATE.iter().chain(&[Risk::Flavor, Risk::ShortIo]), &self.requested))
+        applies.then(|| Risk::only(&[Risk::Yields], &self.requested.with(Switch::AsWritten)))
     }
 
     /// `settings` without one risk of each finding so far. That is the risk that the user would accept, unless it is denied.
     pub(crate) fn without_known_risks(&self, settings: &Settings) -> Settings {
-        let found = self.risks.iter().filter_map(|finding| finding.risks.difference(&self.denied).last());
+        let found = self.unaccepted_risks().filter_map(|finding| finding.risks.difference(&self.denied).last());
         // Other searches have no raced requests and no outages, and would begin anew if their settings changed.
-        let settings = Risk::excluded(found.filter(|risk| !matches!(risk, Risk::Requests | Risk::Outages)), settings);
+        let settings = Risk::excluded(found.filter(|risk| risk.search() != Search::Generated), settings);
         // A late child is the one kind of slow task that needs no search of its own.
-        let has_late_child = self.risks.iter().any(|finding| finding.execution.has(Fact::HasLateChild));
+        let has_late_child = self.unaccepted_risks().any(|finding| finding.execution.has(Fact::HasLateChild));
         if has_late_child && !self.is_denied(Risk::SlowTasks) {
             settings.with(Switch::NoLateChildren)
         } else {
@@ -233,7 +239,7 @@ impl Survey {
         origin: &str,
     ) -> Result<(), Stop> {
         let finding = self.finding(driver, schedule, failure, origin)?;
-        self.keep(finding)
+        self.keep(driver, finding)
     }
 
     /// Minimises a failing schedule, and works out which risks it needs.
@@ -250,26 +256,18 @@ impl Survey {
             driver.check_default(&self.default)?;
         }
         let is_intended = is_intended_panic(driver, &finding)?;
-        let has = |fact| finding.execution.has(fact);
-        let is_needed = |risk: &Risk| match risk {
-            Risk::Flavor => has(Fact::IsConverted),
-            Risk::ShortIo => has(Fact::HasShortIo),
-            Risk::TaskPanics => is_intended,
-            Risk::SlowTasks => has(Fact::IsLate) && !has(Fact::Cancels) || has(Fact::HasLateChild),
-            Risk::Cancellation => has(Fact::Cancels),
-            Risk::Yields => has(Fact::Yields),
-            Risk::Requests => false,
-            Risk::Outages => has(Fact::HasUnstatedOutage),
-        };
+        let is_needed = |risk: &Risk| risk.occurs_in(&finding.execution) && (*risk != Risk::TaskPanics || is_intended);
         finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
         Ok(finding)
     }
 
     /// Keeps a finding that is a risk, and stops the exploration at any other.
-    pub(crate) fn keep(&mut self, finding: Finding) -> Result<(), Stop> {
+    pub(crate) fn keep<R: Runner>(&mut self, driver: &mut Driver<R>, mut finding: Finding) -> Result<(), Stop> {
         if finding.risks.is_subset(&self.denied) {
             return Err(Stop::Failed(Box::new(finding)));
         }
+        let name = driver.name(finding.principal_risk(), &finding.schedule, &finding.execution)?;
+        finding.is_accepted = name.is_some_and(|name| driver.accepted.add(&name));
         self.risks.push(finding);
         Ok(())
     }

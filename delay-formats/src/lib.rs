@@ -25,6 +25,8 @@ pub mod site;
 #[cfg(feature = "deployed")]
 pub mod store;
 #[cfg(feature = "results")]
+pub mod symptom;
+#[cfg(feature = "results")]
 pub mod trace;
 #[cfg(feature = "results")]
 pub mod variables;

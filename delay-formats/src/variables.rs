@@ -84,6 +84,7 @@ pub fn read_all() -> Result<Overrides, ConfigError> {
         resume: Variable::new("DELAY_RESUME", switch).read()?,
         inconclusive: ON_INCONCLUSIVE.read()?,
         beyond_bound: Variable::new("DELAY_BEYOND_BOUND", |text| word(text, &BEYOND_BOUND)).read()?,
+        accepted_findings: Vec::new(),
     })
 }
 

@@ -118,6 +118,7 @@ impl SearchArgs {
             inconclusive: inconclusive.clone(),
             // The settings file can give each test another level.
             beyond_bound: None,
+            accepted_findings: Vec::new(),
         }
     }
 }

@@ -72,6 +72,7 @@ fn overrides_reach_the_request() {
         resume: Some(true),
         inconclusive: Some("deny".to_owned()),
         beyond_bound: None,
+        accepted_findings: Vec::new(),
     };
     assert_eq!(test_args(&words).search.overrides(), expected);
     assert_eq!(test_args(&[]).search.overrides(), Overrides::default());

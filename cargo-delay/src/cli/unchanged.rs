@@ -1,12 +1,12 @@
 //! The options of `cargo delay test` for unchanged tests.
 
 use crate::cli::named_server::{AddressParser, ServerAddress};
-use clap::{Args, ValueEnum};
+use clap::{Args, ValueEnum, builder::PossibleValue};
 use delay_driver::risk::Risk;
-use delay_formats::numbers::parse_milliseconds;
+use delay_formats::{numbers::parse_milliseconds, protocol::BEYOND_BOUND_RISK};
 use delay_sim::wire::{Fault, parse_fault};
 use serde::Deserialize;
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, slice, sync::LazyLock};
 
 // No doc comment: clap would take it for the command's.
 #[derive(Debug, Default, Args)]
@@ -76,48 +76,65 @@ pub(crate) enum Time {
 }
 
 /// What `--deny`, `--without` and the settings file take.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
 pub(crate) enum RiskName {
-    /// A test that was written for one thread runs on several.
-    Flavor,
-    /// A socket reads or writes fewer bytes than it could.
-    ShortIo,
-    /// A task that nobody awaits always panics.
-    TaskPanics,
-    /// A task is late, and a sleep or timeout ends meanwhile.
-    SlowTasks,
-    /// A timeout drops a future at one of its awaits.
-    Cancellation,
-    /// tokio forces a busy task to yield.
-    Yields,
-    /// Two HTTP requests of a sequential test overlap. Only --race-requests searches for this.
-    Requests,
-    /// All risks above.
+    Kind(Risk),
     Risks,
-    /// A test that allows faults meets latency, downtime or a partition of any length. `--without risks` includes this kind.
-    Outages,
-    /// A delay test fails with more delays than its `max_delays`. This kind needs no --unchanged.
     BeyondBound,
-    /// This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread.
     Workers,
 }
 
 impl RiskName {
     /// The simulator's risks that the `names` stand for.
     pub(crate) fn risks<'a>(names: impl IntoIterator<Item = &'a Self>) -> BTreeSet<Risk> {
-        let risks = |name: &Self| match name {
-            Self::Flavor => &[Risk::Flavor][..],
-            Self::ShortIo => &[Risk::ShortIo],
-            Self::TaskPanics => &[Risk::TaskPanics],
-            Self::SlowTasks => &[Risk::SlowTasks],
-            Self::Cancellation => &[Risk::Cancellation],
-            Self::Yields => &[Risk::Yields],
-            Self::Requests => &[Risk::Requests],
+        let risks = |name: &'a Self| match name {
+            Self::Kind(risk) => slice::from_ref(risk),
             Self::Risks => Risk::ORIGINAL,
-            Self::Outages => &[Risk::Outages],
             Self::BeyondBound | Self::Workers => &[],
         };
         names.into_iter().flat_map(risks).copied().collect()
+    }
+
+    fn name_and_help(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Kind(risk) => (risk.name(), risk.help()),
+            Self::Risks => ("risks", "All risks above"),
+            Self::BeyondBound => (
+                BEYOND_BOUND_RISK,
+                "A delay test fails with more delays than its `max_delays`. This kind needs no --unchanged",
+            ),
+            Self::Workers => (
+                "workers",
+                "This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread",
+            ),
+        }
+    }
+}
+
+impl ValueEnum for RiskName {
+    fn value_variants<'a>() -> &'a [Self] {
+        static ALL: LazyLock<Vec<RiskName>> = LazyLock::new(|| {
+            let kinds = Risk::ALL.map(RiskName::Kind);
+            let (original, later) = kinds.split_at(Risk::ORIGINAL.len());
+            [original, &[RiskName::Risks], later, &[RiskName::BeyondBound, RiskName::Workers]].concat()
+        });
+        &ALL
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        let (name, help) = self.name_and_help();
+        Some(PossibleValue::new(name).help(help))
+    }
+}
+
+impl TryFrom<String> for RiskName {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        Self::from_str(&text, false).map_err(|_| {
+            let names: Vec<_> = Self::value_variants().iter().map(|it| it.name_and_help().0).collect();
+            format!("unknown variant `{text}`, expected one of `{}`", names.join("`, `"))
+        })
     }
 }

@@ -50,7 +50,7 @@ fn human(tests: &[Test]) -> String {
 /// The tests of one binary.
 fn paragraph(tests: &[Test]) -> String {
     let width = tests.iter().map(|test| test.record.path.len()).max().unwrap_or_default();
-    let line = |Test { binary: _, record, ignored, unchanged: _, beyond_bound: _ }: &Test| {
+    let line = |Test { binary: _, record, ignored, unchanged: _, beyond_bound: _, accepted_findings: _ }: &Test| {
         let TestRecord { package: _, krate: _, path, file, line, config, kind: _ } = record;
         let ignored = if *ignored { " (ignored)" } else { "" };
         let text = format!("    {NAME}{path:width$}{NAME:#}  {file}:{line}  {}", config.replace(';', " "));
@@ -62,7 +62,7 @@ fn paragraph(tests: &[Test]) -> String {
 
 /// One object, so that a reader can trust the end of it.
 fn json(tests: &[Test]) -> Value {
-    let one = |Test { binary, record, ignored, unchanged: _, beyond_bound: _ }: &Test| {
+    let one = |Test { binary, record, ignored, unchanged: _, beyond_bound: _, accepted_findings: _ }: &Test| {
         json!({
             "package": record.package,
             "binary-id": binary.id,

@@ -13,7 +13,6 @@ use crate::{
     run::{
         OnFailure, Plan, RunEvent,
         interrupt::Interrupt,
-        outcome::Status,
         rounds::{self, Slow},
     },
     suite::{
@@ -21,14 +20,14 @@ use crate::{
         filter::{self, Filter},
         partition,
     },
-    unchanged::SettingsFile,
+    unchanged::{Findings, SettingsFile},
 };
 use delay_formats::{
     numbers::count,
     protocol::{self, Command, Shard},
     variables::{BUDGET, SAMPLES},
 };
-use std::{collections::BTreeMap, io::Write as _, thread, time::Instant};
+use std::{io::Write as _, thread, time::Instant};
 
 /// The variables by which a person sets the threads of a search, its part and its checkpoint, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
@@ -50,7 +49,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     }
     let is_provisional = starts_provisionally(&workspace, arguments)?;
     let found = find_tests(&workspace, cargo, output)?;
-    let remarks = remarks(&workspace, arguments, &file, &found, output);
+    let remarks = |findings: &Findings| remarks(&workspace, arguments, &file, &found, findings, output);
     let mut tests = filter.select(&found.tests);
     filter::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
     unchanged.apply(&file, &mut tests, shows_details(arguments, output));
@@ -60,7 +59,7 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     export.begin(&tests)?;
     if is_empty {
         export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
-        say(&remarks)?;
+        say(&remarks(&Findings::default()))?;
         return without_tests(runner.no_tests, &found, &filter);
     }
     // A partition may have none of the tests that an option is for.
@@ -77,16 +76,12 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
-    let (mut reach, mut risks) = (ReachTable::default(), BTreeMap::new());
+    let (mut reach, mut findings) = (ReachTable::default(), Findings::default());
     let result = run_plan(&plan, &workspace, arguments, output, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
-            let Test { binary, record, .. } = &tests[*index];
-            if let Status::Risk(kind) = run.status() {
-                let kinds = if is_unchanged(&tests[*index]) { run.story.risks.clone() } else { [kind].into() };
-                risks.insert((binary.id.clone(), record.path.clone()), kinds);
-            }
+            findings.add(&tests[*index], run);
         }
         export.tell(&tests, &happening)?;
         report.tell(happening)
@@ -98,9 +93,9 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     export.finish(&tests, &summary)?;
     result?;
     if unchanged.accept_risks {
-        say(&[file.accept(&risks)?])?;
+        say(&[file.accept(&findings)?])?;
     }
-    say(&remarks)?;
+    say(&remarks(&findings))?;
     if runner.reach {
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
     }
@@ -192,6 +187,7 @@ fn remarks(
     arguments: &TestArgs,
     file: &SettingsFile<'_>,
     found: &Found,
+    findings: &Findings,
     output: &OutputArgs,
 ) -> Vec<String> {
     let cargo = &arguments.cargo;
@@ -201,6 +197,10 @@ fn remarks(
     let is_whole = !cargo.narrows_targets() && workspace.meant(cargo).len() == workspace.members().len();
     if is_whole && found.left_out.is_empty() {
         warnings.extend(file.unused(&found.tests));
+    }
+    // A shard has only a part of each search.
+    if matches!(shard(&arguments.search, &workspace.config), Ok(None)) {
+        warnings.extend(file.outdated(findings, &found.tests, is_whole && found.left_out.is_empty()));
     }
     let mut remarks: Vec<_> = warnings.iter().map(|text| format!("{WARNING}warning{WARNING:#}: {text}")).collect();
     if !found.left_out.is_empty() && !output.quiet {

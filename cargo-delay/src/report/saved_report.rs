@@ -60,7 +60,7 @@ pub(crate) struct SavedTest {
 impl SavedReport {
     /// Of a run in which nothing has run yet.
     pub(crate) fn of(shard: Option<Shard>, tests: &[Test]) -> Self {
-        let one = |Test { binary, record, ignored: _, unchanged: _, beyond_bound: _ }: &Test| {
+        let one = |Test { binary, record, ignored: _, unchanged: _, beyond_bound: _, accepted_findings: _ }: &Test| {
             let TestRecord { package, path, .. } = record;
             SavedTest {
                 binary: binary.id.clone(),

@@ -207,7 +207,11 @@ fn work(
         let index = next.fetch_add(1, Ordering::Relaxed);
         let Some(test) = plan.tests.get(index) else { return };
         tell(Ok(RunEvent::Started(index)));
-        let overrides = Overrides { beyond_bound: test.beyond_bound.map(str::to_owned), ..plan.overrides.clone() };
+        let overrides = Overrides {
+            beyond_bound: test.beyond_bound.map(str::to_owned),
+            accepted_findings: test.accepted_findings.clone(),
+            ..plan.overrides.clone()
+        };
         let request = delay_formats::protocol::Request::new(plan.request.clone(), overrides);
         let files = Files::new(scratch, index);
         let on_progress = |progress| tell(Ok(RunEvent::Progress(index, progress)));

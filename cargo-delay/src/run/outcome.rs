@@ -47,8 +47,10 @@ pub(crate) struct Story {
     pub(crate) is_postponed: bool,
     /// By the title of a finding, the key that findings with the same cause share.
     pub(crate) causes: BTreeMap<String, String>,
-    /// The kinds of risk that `--accept-risks` writes for it.
+    /// The names of the findings that `--accept-risks` writes for it.
     pub(crate) risks: BTreeSet<String>,
+    /// The accepted findings that it has looked for, and whether it has found them.
+    pub(crate) accepted: BTreeMap<String, bool>,
     /// By the hashes of their names, the databases that it has created or dropped, and whether they exist now.
     pub(crate) databases: BTreeMap<u64, bool>,
     /// Its pairs of requests, if races are on.
@@ -108,7 +110,8 @@ impl Story {
             Event::Reach(reach) => self.reach = Some(reach),
             Event::Postponed => self.is_postponed = true,
             Event::Cause { title, key } => drop(self.causes.insert(title, key)),
-            Event::Risk { kind } => drop(self.risks.insert(kind)),
+            Event::Risk { name } => drop(self.risks.insert(name)),
+            Event::Accepted { name, is_found } => drop(self.accepted.insert(name, is_found)),
             Event::Database { name, exists } => drop(self.databases.insert(name, exists)),
             Event::Pairs(pairs) => self.pairs = Some(pairs),
             Event::Finished(finished) => {

@@ -29,6 +29,8 @@ pub(crate) struct Test {
     pub(crate) unchanged: Option<Job>,
     /// For a delay test, the level of `beyond_bound` that the flags or the settings file ask for.
     pub(crate) beyond_bound: Option<&'static str>,
+    /// The names of the findings that the settings file accepts for it.
+    pub(crate) accepted_findings: Vec<String>,
 }
 
 impl Test {
@@ -113,6 +115,7 @@ fn known_to_libtest(binary: TestBinary, all: &BTreeSet<String>, records: Vec<Tes
         record,
         unchanged: None,
         beyond_bound: None,
+        accepted_findings: Vec::new(),
     });
     Ok(tests.collect())
 }
@@ -149,7 +152,14 @@ pub(crate) mod tests {
             config: "explorer=rtc;mode=ses".to_owned(),
             kind: delay_formats::protocol::Kind::Test,
         };
-        Test { binary: Arc::new(binary), record, ignored, unchanged: None, beyond_bound: None }
+        Test {
+            binary: Arc::new(binary),
+            record,
+            ignored,
+            unchanged: None,
+            beyond_bound: None,
+            accepted_findings: Vec::new(),
+        }
     }
 
     /// A record of this very binary: what the attribute leaves, in the section it is left in.

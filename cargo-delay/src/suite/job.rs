@@ -88,6 +88,8 @@ pub(crate) struct Policy {
     pub(crate) accepted: BTreeSet<Risk>,
     /// Pairs of routes, also from the settings file.
     pub(crate) accepted_races: Vec<String>,
+    /// The run has `--accept-risks`.
+    pub(crate) accepts_new_risks: bool,
     pub(crate) budget_ms: Option<u64>,
     pub(crate) samples: Option<u64>,
     pub(crate) max_memory: Option<u64>,

@@ -138,6 +138,7 @@ fn tests_of(
             record,
             unchanged: Some(job),
             beyond_bound: None,
+            accepted_findings: Vec::new(),
         }
     };
     let ordinary = names.into_iter().filter(|name| delay_tests.iter().all(|record| record.path != *name));

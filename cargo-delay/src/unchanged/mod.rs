@@ -11,4 +11,4 @@ mod sometimes;
 mod symbols;
 
 pub(crate) use discover::find_tests;
-pub(crate) use settings_file::SettingsFile;
+pub(crate) use settings_file::{Findings, SettingsFile};

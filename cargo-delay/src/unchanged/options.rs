@@ -10,7 +10,7 @@ use crate::{
         job::{Job, Policy},
     },
 };
-use delay_driver::risk::Risk;
+use delay_driver::risk::{Risk, Search};
 use delay_sim::wire::{Explorer, Fault, Settings, Switch};
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ impl UnchangedArgs {
         let accepted = RiskName::risks(entries.iter().flat_map(|entry| &entry.accept));
         let mut without = &RiskName::risks(&self.without) | &accepted;
         let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
-        without.extend(unwanted.clone().any(|name| *name == RiskName::Risks).then_some(Risk::Outages));
+        without.extend(Risk::ALL.iter().filter(|_| unwanted.clone().any(|name| *name == RiskName::Risks)));
         if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
             without.insert(Risk::Flavor);
         }
@@ -63,10 +63,10 @@ impl UnchangedArgs {
         let time = self.time.or(entries.iter().find_map(|entry| entry.time));
         without.extend(Risk::LATE.iter().filter(|_| time.is_some()));
         let has_punctual_children = without.contains(&Risk::SlowTasks);
-        without.extend(Risk::SIDE_SEARCHES.iter().filter(|risk| denies_all && !denied.contains(risk)));
+        without.extend(Risk::of(Search::Side).filter(|risk| denies_all && !denied.contains(risk)));
         denied.extend(Risk::ORIGINAL.iter().filter(|_| denies_all));
         denied.retain(|_| !self.accept_risks);
-        let mut switches = vec![Switch::SlowTasks, Switch::Cancellation, Switch::Yields];
+        let mut switches = Risk::default_switches();
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
         switches.extend(has_punctual_children.then_some(Switch::NoLateChildren));
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
@@ -80,6 +80,7 @@ impl UnchangedArgs {
             denied,
             accepted,
             accepted_races: entries.iter().flat_map(|entry| &entry.accept_races).map(|pair| pair.0.clone()).collect(),
+            accepts_new_risks: self.accept_risks,
             budget_ms: entries.iter().find_map(|entry| entry.budget).map(|budget| budget.0),
             samples: entries.iter().find_map(|entry| entry.samples).map(Into::into),
             max_memory: entries.iter().find_map(|entry| entry.max_memory).map(|bytes| bytes.0),
@@ -103,6 +104,8 @@ impl UnchangedArgs {
         self.servers.apply(file, tests);
         tests.retain_mut(|test| {
             let entries = file.of(test);
+            let findings = entries.iter().flat_map(|entry| &entry.accept_findings);
+            test.accepted_findings = findings.filter(|name| name.is_for(test)).map(|name| name.0.clone()).collect();
             let Some(job) = &mut test.unchanged else {
                 test.beyond_bound = self.beyond_bound(&entries);
                 return true;

@@ -9,10 +9,18 @@ use crate::{
         parse_size,
     },
     exit::error::Error,
+    run::outcome::{Status, TestRun},
     suite::{discover::Test, filter::is_in},
 };
-use delay_driver::races::PAIR_SEPARATOR;
-use delay_formats::numbers::{count, parse_milliseconds};
+use delay_driver::{
+    accepted::{OPERATIONS, PAIR_SEPARATOR},
+    risk::Risk,
+};
+use delay_formats::{
+    numbers::{count, parse_milliseconds},
+    protocol::BEYOND_BOUND_RISK,
+    symptom::{self, kind_of},
+};
 use delay_sim::wire::{Fault, parse_fault};
 use serde::Deserialize;
 use std::{
@@ -58,6 +66,9 @@ pub(super) struct Entry {
     pub(super) all_findings: Option<bool>,
     /// With `true`, like `--race-requests`.
     pub(super) race_requests: Option<bool>,
+    /// A list of single findings that the search passes over, as their reports name them.
+    #[serde(default)]
+    pub(super) accept_findings: Vec<FindingName>,
     /// A list of pairs of routes that are not raced, for example `["POST /likes & POST /likes"]`. A segment in braces matches any
     /// segment, and `POST /graphql#like` names one operation of GraphQL or JSON-RPC.
     #[serde(default)]
@@ -75,6 +86,7 @@ pub(super) struct Entry {
 impl Entry {
     fn applies_to_delay_tests(&self) -> bool {
         self.accept.iter().chain(&self.deny).any(|name| *name == RiskName::BeyondBound)
+            || self.accept_findings.iter().any(FindingName::is_of_model)
     }
 }
 
@@ -140,6 +152,65 @@ impl TryFrom<String> for Pair {
     }
 }
 
+/// The name of one finding, such as `flavor: "an update is lost"`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct FindingName(pub(super) String);
+
+impl FindingName {
+    fn is_of_model(&self) -> bool {
+        kind_of(&self.0) == BEYOND_BOUND_RISK
+    }
+
+    /// Whether this kind of `test` can have the finding.
+    pub(super) fn is_for(&self, test: &Test) -> bool {
+        self.is_of_model() == test.unchanged.is_none()
+    }
+}
+
+impl TryFrom<String> for FindingName {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let mut kinds = Risk::ALL.into_iter().map(Risk::name).chain([BEYOND_BOUND_RISK, OPERATIONS]);
+        if kinds.any(|kind| kind == kind_of(&text)) {
+            return Ok(Self(text));
+        }
+        Err(
+            "expected a finding as its report names it, such as 'flavor: \"an update is lost\"'; the key `accept` takes whole kinds",
+        )
+    }
+}
+
+/// What the tests of a run have said about findings. The keys are the id of a binary and the path of a test.
+#[derive(Debug, Default)]
+pub(crate) struct Findings {
+    /// The names of the new risks.
+    risks: BTreeMap<(String, String), BTreeSet<String>>,
+    /// For each test that has passed, the accepted findings that it has looked for, and whether it has found them.
+    accepted: BTreeMap<(String, String), BTreeMap<String, bool>>,
+}
+
+impl Findings {
+    pub(crate) fn add(&mut self, test: &Test, run: &TestRun) {
+        match run.status() {
+            Status::Risk(_) => drop(self.risks.insert(Self::key(test), run.story.risks.clone())),
+            Status::Passed => drop(self.accepted.insert(Self::key(test), run.story.accepted.clone())),
+            _ => {}
+        }
+    }
+
+    fn key(test: &Test) -> (String, String) {
+        (test.binary.id.clone(), test.record.path.clone())
+    }
+
+    /// Whether all `tests` have passed without the finding `name`, and some have looked for it.
+    fn lacks<'a>(&self, name: &str, tests: impl Iterator<Item = &'a Test>) -> bool {
+        let results: Option<Vec<_>> = tests.map(|test| Some(self.accepted.get(&Self::key(test))?.get(name))).collect();
+        results.is_some_and(|results| results.contains(&Some(&false)) && !results.contains(&Some(&true)))
+    }
+}
+
 /// The entries of the file, in its order.
 #[derive(Debug)]
 pub(crate) struct SettingsFile<'a> {
@@ -177,26 +248,20 @@ impl<'a> SettingsFile<'a> {
         self.entries.iter().filter(|entry| self.matches(entry, test)).collect()
     }
 
-    /// Adds an entry for each of the `tests` that accepts its kinds of risk, and one entry for all pairs of routes among those.
-    /// Returns a sentence that says so.
-    pub(crate) fn accept(&self, tests: &BTreeMap<(String, String), BTreeSet<String>>) -> Result<String, Error> {
+    /// Adds an entry for each test that has new risks. Returns a sentence that says so.
+    pub(crate) fn accept(&self, Findings { risks: tests, .. }: &Findings) -> Result<String, Error> {
         if tests.is_empty() {
             return Ok(format!("no new risk was found, so {FILE} is unchanged"));
         }
         let path = self.workspace.root().join(FILE).into_std_path_buf();
-        let (mut entries, mut all_pairs, mut risks) = (Vec::new(), BTreeSet::new(), 0);
-        for ((binary_id, test), kinds) in tests {
-            let (pairs, kinds): (Vec<&String>, Vec<_>) = kinds.iter().partition(|kind| kind.contains(PAIR_SEPARATOR));
-            entries
-                .extend((!kinds.is_empty()).then(|| lines_to_paste(binary_id, test, &format!("accept = {kinds:?}\n"))));
-            all_pairs.extend(pairs);
-            risks += kinds.len();
+        let (mut entries, mut risks) = (Vec::new(), 0);
+        for ((binary_id, test), names) in tests {
+            // A delay test has not named its finding if it was killed, or has an older release of `delay-test`.
+            let setting =
+                if names.is_empty() { format!("accept = [\"{BEYOND_BOUND_RISK}\"]") } else { symptom::setting(names) };
+            entries.push(lines_to_paste(binary_id, test, &setting) + "\n");
+            risks += names.len().max(1) as u64;
         }
-        let pairs = (!all_pairs.is_empty())
-            .then(|| format!("{} of routes in all tests", count(all_pairs.len() as u64, "pair")));
-        let risks =
-            (risks > 0).then(|| format!("{} in {}", count(risks as u64, "risk"), count(entries.len() as u64, "test")));
-        entries.extend((!all_pairs.is_empty()).then(|| lines_to_accept_races(&Vec::from_iter(all_pairs)) + "\n"));
         let append = || {
             let before = if path.exists() { fs::read_to_string(&path)? } else { String::new() };
             let gap = if before.is_empty() {
@@ -213,7 +278,27 @@ impl<'a> SettingsFile<'a> {
             fs::create_dir_all(path.with_file_name("")).and_then(|()| fs::write(&path, text))
         };
         append().map_err(|error| Error::File { path: path.clone(), error })?;
-        Ok(format!("{FILE} now accepts {}", risks.into_iter().chain(pairs).collect::<Vec<_>>().join(" and ")))
+        Ok(format!("{FILE} now accepts {} in {}", count(risks, "risk"), count(tests.len() as u64, "test")))
+    }
+
+    /// A sentence for each accepted finding that none of its entry's tests has any more. Unless the `built` tests are the whole
+    /// workspace's, only an entry that names its test is judged.
+    pub(crate) fn outdated(&self, findings: &Findings, built: &[Test], is_whole: bool) -> Vec<String> {
+        let mut sentences = Vec::new();
+        for entry in self.entries.iter().filter(|entry| is_whole || entry.filter.to_string().contains("test(=")) {
+            for finding @ FindingName(name) in &entry.accept_findings {
+                let is_meant = |test: &&Test| !test.ignored || findings.accepted.contains_key(&Findings::key(test));
+                let tests =
+                    built.iter().filter(is_meant).filter(|test| finding.is_for(test) && self.matches(entry, test));
+                sentences.extend(findings.lacks(name, tests).then(|| {
+                    format!(
+                        "in {FILE}, the accepted finding `{name}` was not found in `{}`; if it is fixed, remove it",
+                        entry.filter
+                    )
+                }));
+            }
+        }
+        sentences
     }
 
     /// A sentence for each entry that none of `tests` matches.
@@ -233,9 +318,4 @@ pub(super) fn lines_to_paste(binary_id: &str, test: &str, setting: &str) -> Stri
     let filter = format!("binary_id(={}) & test(={})", Filterset::escaped(binary_id), Filterset::escaped(test));
     let filter = if filter.contains('\'') { format!("{filter:?}") } else { format!("'{filter}'") };
     format!("[[overrides]]\nfilter = {filter}\n{setting}")
-}
-
-/// The entry that accepts these `pairs` of routes in all tests.
-pub(super) fn lines_to_accept_races(pairs: &[&String]) -> String {
-    format!("[[overrides]]\nfilter = 'all()'\naccept-races = {pairs:?}")
 }

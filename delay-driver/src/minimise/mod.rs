@@ -6,7 +6,7 @@ use crate::{
     budget::Budget,
     driver::{Divergence, Driver, Runner},
     execution::Execution,
-    risk::Risk,
+    risk::{Risk, Search},
     search::find_execution,
     strategies::Sampler,
 };
@@ -48,15 +48,17 @@ pub struct Finding {
     pub origin: String,
     /// The harsher conditions that the failure needs.
     pub risks: BTreeSet<Risk>,
+    /// `--accept-risks` has accepted it, so the search for its kind has gone on.
+    pub(crate) is_accepted: bool,
 }
 
 impl Finding {
     /// A finding that needs no risk.
     pub fn new(schedule: Schedule, execution: Rc<Execution>, origin: &str) -> Self {
-        Self { schedule, execution, origin: origin.to_owned(), risks: BTreeSet::new() }
+        Self { schedule, execution, origin: origin.to_owned(), risks: BTreeSet::new(), is_accepted: false }
     }
 
-    /// The risk to accept, so that the search no longer has this finding. It is the one whose loss takes the least from the search.
+    /// The risk that the finding is named after. It is the one whose loss takes the least from the search.
     pub fn principal_risk(&self) -> Option<Risk> {
         self.risks.last().copied()
     }
@@ -90,6 +92,10 @@ pub fn confirm<R: Runner>(
     let mut schedule = minimiser.prefer_one_thread(schedule)?;
     if driver.budget.pace != Pace::Virtual {
         schedule.settings = schedule.settings.with(Switch::RealSleeps);
+    }
+    // A replay does not know which panics are accepted.
+    if !driver.accepted.panics.is_empty() && failure.unjoined_panic().is_none() {
+        schedule.settings = schedule.settings.with(Switch::NoTaskPanics);
     }
     let mut execution = driver.narrate(&schedule)?;
     for _ in 0..RETRIES_WITH_REAL_PROCESSES {
@@ -163,7 +169,7 @@ impl<R: Runner> Minimiser<'_, R> {
         // A simpler schedule must not turn a failure into a risk.
         let is_wanted = |other: &Execution| {
             other.ends_like(failure, &expected_panics)
-                && (failure.has(Fact::HasShortIo) || !other.has(Fact::HasShortIo))
+                && Risk::of(Search::Main).all(|risk| risk.occurs_in(failure) || !risk.occurs_in(other))
         };
         match find_execution(self.driver, sampler, SEARCH_SCHEDULES_MAX, time, is_wanted)?.found {
             Some((simpler, execution)) if self.driver.is_new_failure(&simpler, &execution)? => {

@@ -8,6 +8,7 @@ use super::{
     searches::{BOUNDED_SCHEDULES_MAX, confirmed, default_schedule, settings_for},
 };
 use crate::{
+    accepted::PAIR_SEPARATOR,
     allowance::Allowance,
     budget::Budget,
     driver::{Driver, Runner},
@@ -26,9 +27,6 @@ use delay_sim::{
     wire::{Fact, Settings, Switch},
 };
 use std::{collections::BTreeSet, io, rc::Rc, slice, time::Duration};
-
-/// Stands between the two routes in the name of a pair.
-pub const PAIR_SEPARATOR: &str = " & ";
 
 const USES_RESPONSE: &str = "the second request needs the response to the first";
 
@@ -267,11 +265,12 @@ impl<R: Runner> Racer<'_, R> {
             return self.search(name, before, pair);
         }
         finding.risks.insert(Risk::Requests);
-        if self.survey.is_denied(Risk::Requests) {
-            return Err(Stop::Failed(Box::new(finding)));
+        self.survey.keep(self.driver, finding)?;
+        if self.survey.risks.last().is_some_and(|finding| finding.is_accepted) {
+            self.pairs.raced -= 1;
+            return self.search(name, before, pair);
         }
         self.found.insert(name.to_owned());
-        self.survey.risks.push(finding);
         Ok(false)
     }
 
@@ -350,7 +349,7 @@ pub(super) fn explore<R: Runner>(
     survey: &mut Survey,
     requests: &[Callable],
 ) -> Result<(), Stop> {
-    let found: BTreeSet<_> = survey.risks.iter().filter_map(pair_name).collect();
+    let found: BTreeSet<_> = survey.unaccepted_risks().filter_map(pair_name).collect();
     let has_writes = requests.iter().any(|it| matches!(it.role, Role::Call | Role::Unhandled));
     let counts = Pairs { raced: found.len() as u64, has_writes, ..Pairs::default() };
     let has = |fact| survey.first.has(fact);

@@ -18,8 +18,7 @@ pub(super) const BOUNDED_SCHEDULES_MAX: u64 = 400;
 
 /// The settings of a search of a `scenario`. Nothing happens in it that could not happen to the serial orders.
 pub(super) fn settings_for(survey: &Survey, scenario: Scenario) -> Settings {
-    let harsher = [Risk::Flavor, Risk::ShortIo, Risk::SlowTasks, Risk::Cancellation, Risk::Yields];
-    let settings = Risk::excluded(&harsher, &survey.default.settings).without(Switch::RealTime);
+    let settings = Risk::only(&[], &survey.default.settings.with(Switch::AsWritten)).without(Switch::RealTime);
     Settings { scenario: Some(scenario), faults: Vec::new(), ..settings }
 }
 

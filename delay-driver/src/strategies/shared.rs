@@ -3,7 +3,7 @@
 use crate::{
     allowance::{self, Allowance},
     budget::{Budget, SIDE_SEARCH_SHARE},
-    execution::Execution,
+    execution::{Execution, Outcome},
     seen::Seen,
 };
 use delay_sim::wire::{
@@ -233,7 +233,8 @@ impl Shared {
     pub(super) fn record(&mut self, schedule: &Schedule, execution: &Execution) {
         self.work += allowance::work(execution);
         self.coverage.has_overlap |= execution.has(Fact::Overlaps);
-        self.coverage.tried.extend(&execution.swept);
+        // An accepted finding ends a sweep before the test can notice what the other delays have done.
+        self.coverage.tried.extend(execution.swept.iter().filter(|_| execution.outcome != Outcome::Accepted));
         self.coverage.most_delays = self.coverage.most_delays.max(execution.resolved(schedule).deviations.len());
         self.depends_on_seed |= execution.has(Fact::Draws) || execution.has(Fact::Selects);
         if execution.has(Fact::Draws) && !self.is_side_search() {

@@ -4,7 +4,7 @@
 //! further races, such as those with a task that the test otherwise aborts before it runs. The next sweep includes those places.
 
 use super::shared::{Shared, Strategy};
-use crate::execution::Execution;
+use crate::execution::{Execution, Outcome};
 use delay_sim::wire::{Candidate, Fact, REQUEST, Schedule, Stream, Switch, Visit};
 
 #[derive(Debug)]
@@ -55,6 +55,8 @@ impl Strategy for Sweeps {
     fn learn(&mut self, _: &mut Shared, schedule: &Schedule, execution: &Execution) {
         if !schedule.sweep.is_empty() {
             self.completed += 1;
+            // The next sweep would end in the same accepted finding.
+            self.is_enabled &= execution.outcome != Outcome::Accepted;
             // If a sweep of first visits has reached no place, the next one would do the same.
             self.is_enabled &= !execution.swept.is_empty() || schedule.sweep.iter().any(|visit| visit.nth > 1);
         }

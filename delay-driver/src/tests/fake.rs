@@ -32,6 +32,8 @@ pub(super) struct Fake {
     pub(super) facts: Vec<Fact>,
     /// Whether a schedule fails, given how many executions came before.
     pub(super) fails: fn(&Schedule, usize) -> bool,
+    /// How a schedule with deviations at these places fails.
+    pub(super) symptom: fn(&[u32]) -> &'static str,
     /// The `sometimes!` lines that a schedule evaluates.
     pub(super) evaluates: fn(&Schedule) -> Vec<Evaluation>,
     pub(super) is_deterministic: bool,
@@ -54,6 +56,7 @@ impl Fake {
             outside_work: 0,
             facts,
             fails: |_, _| false,
+            symptom: |_| "panic",
             evaluates: |_| Vec::new(),
             is_deterministic: true,
             hidden_places: 0,
@@ -147,6 +150,11 @@ impl Runner for Fake {
         };
         self.log.push(schedule);
         Ok(execution)
+    }
+
+    fn symptom(&self, execution: &Execution, _: &[u32]) -> io::Result<String> {
+        let places: Vec<_> = execution.taken.iter().map(|it| it.deviation.label.operation).collect();
+        Ok((self.symptom)(&places).to_owned())
     }
 
     fn elapsed(&self) -> Duration {

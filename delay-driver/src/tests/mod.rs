@@ -1,5 +1,6 @@
 //! The strategies, the phases and the minimiser, against a fake test whose executions are logged.
 
+mod accepted;
 mod alone;
 mod conditions;
 mod fake;

@@ -67,10 +67,18 @@ pub enum Event {
         /// Equal for findings with the same cause.
         key: String,
     },
-    /// The kind of risk that the settings file would have to accept for one finding of an unchanged test.
+    /// A risk that `--accept-risks` would add to the settings file.
     Risk {
-        /// As `--without` takes it, or a pair of routes.
-        kind: String,
+        /// The name of the finding, which begins with its kind.
+        #[serde(rename = "kind")]
+        name: String,
+    },
+    /// The search has looked for a finding that the settings file accepts.
+    Accepted {
+        /// The name of the finding.
+        name: String,
+        /// Whether an execution has had it.
+        is_found: bool,
     },
     /// A server has created or dropped a database for an unchanged test.
     Database {

@@ -163,6 +163,9 @@ pub struct Overrides {
     /// One of [`BEYOND_BOUND`]. A test whose own setting is `off` keeps that setting.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub beyond_bound: Option<String>,
+    /// The names of the findings that the search passes over.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub accepted_findings: Vec<String>,
 }
 
 impl Request {
@@ -275,6 +278,7 @@ mod tests {
             resume: Some(true),
             inconclusive: Some("deny".to_owned()),
             beyond_bound: Some("off".to_owned()),
+            accepted_findings: vec!["beyond-bound: deadlock".to_owned()],
         }
     }
 

@@ -558,6 +558,7 @@ fn by_itself<'b, T: Send>(
         prints: Prints::Unwanted,
         on_failure: &|_| {},
         on_risk: &|_| {},
+        is_accepted: &|_| false,
         checkpoint: None,
     };
     with_session(&setup, work, run).unwrap_or_else(|error| panic!("{error}"))

@@ -223,6 +223,8 @@ pub(super) struct Resolved {
     pub(super) config: Config,
     /// Where the search is saved, if it is.
     pub(super) place: Option<Place>,
+    /// The names of the failures beyond the bound that the settings file accepts.
+    pub(super) accepted_findings: Vec<String>,
     /// The limit of the whole run, and how many processes share it. No attribute sets these.
     run_memory: Option<u64>,
     processes: Option<u32>,
@@ -232,7 +234,14 @@ impl Resolved {
     /// Without overrides but for the run's limit on memory, which holds for every check.
     pub(super) fn as_written(explorer: &str, config: Config) -> Result<Self, ConfigError> {
         let (run_memory, processes) = (variables::MAX_MEMORY.read()?, processes());
-        Ok(Self { explorer: explorer.to_owned(), config, place: None, run_memory, processes })
+        Ok(Self {
+            explorer: explorer.to_owned(),
+            config,
+            place: None,
+            accepted_findings: Vec::new(),
+            run_memory,
+            processes,
+        })
     }
 
     /// Applies what the environment and the request override.
@@ -249,6 +258,7 @@ impl Resolved {
         if config.beyond_bound == BeyondBound::Off {
             resolved.config.beyond_bound = BeyondBound::Off;
         }
+        resolved.accepted_findings.clone_from(&overrides.accepted_findings);
         resolved.place = place(&variables, overrides)?;
         Ok(resolved)
     }

@@ -101,6 +101,8 @@ pub(super) struct Session<'s, 'b> {
     pub(super) samples_beyond_bound: bool,
     /// Like `on_failure`, for a failure beyond `max_delays`. The search goes on afterwards.
     pub(super) on_risk: &'s (dyn Fn(&Failure) + Sync),
+    /// Whether the samples beyond `max_delays` pass over a failure.
+    pub(super) is_accepted: &'s (dyn Fn(&Violation) -> bool + Sync),
     /// The minimised failure beyond `max_delays`, if the search has found no failure within the bound.
     pub(super) risk: Option<Failure>,
     pub(super) work: Work<'s>,

@@ -23,6 +23,7 @@ use delay_explorers::{
 use delay_formats::{
     settings::{Algorithm, ConfigError},
     trace::TestName,
+    verdict::Violation,
 };
 use std::{any::type_name, fmt, sync::atomic::AtomicBool, time::Duration};
 
@@ -80,6 +81,8 @@ pub(super) struct Setup<'s, 'b> {
     pub(super) prints: Prints,
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
     pub(super) on_risk: &'s (dyn Fn(&Failure) + Sync),
+    /// Whether the samples beyond `max_delays` pass over a failure.
+    pub(super) is_accepted: &'s (dyn Fn(&Violation) -> bool + Sync),
     pub(super) checkpoint: Option<&'s Checkpoint>,
 }
 
@@ -128,6 +131,7 @@ pub(super) fn with_session<T: Send>(
             on_failure: setup.on_failure,
             samples_beyond_bound: resolved.config.beyond_bound != BeyondBound::Off,
             on_risk: setup.on_risk,
+            is_accepted: setup.is_accepted,
             risk: None,
             prints: setup.prints,
             checkpoint: setup.checkpoint,

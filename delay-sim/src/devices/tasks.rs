@@ -135,6 +135,7 @@ impl Tasks {
         if self.unjoined_panics.contains_key(&id)
             && scheduler.follows(Rule::EndAfterPanic)
             && !scheduler.has(Switch::NoTaskPanics)
+            && !scheduler.has(Switch::AllTaskPanics)
             // The oracle of a generated race needs the results of all calls.
             && scheduler.schedule.settings.scenario.is_none()
         {
@@ -173,9 +174,11 @@ impl Tasks {
 
     pub(crate) fn judge_panics(&self, scheduler: &mut Scheduler) {
         let is_stuck = scheduler.facts.has(Fact::Deadlock);
-        let panic = self.unjoined_panics.values().find(|(_, counts)| *counts || is_stuck);
-        if let Some((caller, _)) = panic.filter(|_| !scheduler.has(Switch::NoTaskPanics)) {
-            scheduler.facts.learn(Fact::UnjoinedPanic, &caller.to_string());
+        let most = if scheduler.has(Switch::AllTaskPanics) { usize::MAX } else { 1 };
+        let panics = self.unjoined_panics.values().filter(|(_, counts)| *counts || is_stuck);
+        let callers: Vec<String> = panics.take(most).map(|(caller, _)| caller.to_string()).collect();
+        if !callers.is_empty() && !scheduler.has(Switch::NoTaskPanics) {
+            scheduler.facts.learn(Fact::UnjoinedPanic, &callers.join(" "));
         }
     }
 }

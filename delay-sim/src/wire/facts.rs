@@ -117,7 +117,7 @@ named! {
         /// It may have changed a file outside `TMPDIR`, or has bound a Unix socket, so two executions cannot run at once. Only
         /// [`Draw::Measure`](super::Draw::Measure) looks at every path.
         SharesFiles = "shares-files",
-        /// With the caller of the panic.
+        /// With the caller of the panic, or the callers of all such panics with spaces between them.
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.
         Unsupported = "unsupported",

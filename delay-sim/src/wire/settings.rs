@@ -59,6 +59,8 @@ named! {
         NoShortIo = "no-short-io",
         /// A panic of a task that nobody joins is no failure.
         NoTaskPanics = "no-task-panics",
+        /// An execution goes on after such a panic, and reports all of them. The driver knows which ones are accepted.
+        AllTaskPanics = "all-task-panics",
         /// When the body has returned, its tasks run until they wait.
         Lingers = "lingers",
         /// One task may be late by a span of time.

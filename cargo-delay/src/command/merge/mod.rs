@@ -140,6 +140,7 @@ fn named(test: &SavedTest) -> Test {
         ignored: false,
         unchanged: None,
         beyond_bound: None,
+        accepted_findings: Vec::new(),
     }
 }
 

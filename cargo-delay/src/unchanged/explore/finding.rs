@@ -17,6 +17,7 @@ use delay_driver::{
 use delay_formats::{
     numbers::count,
     protocol::{self, Event, Verdict, quoted, suggested},
+    symptom,
 };
 use delay_sim::wire::{Disruption, Fact, Injection, Schedule};
 use std::{collections::BTreeSet, io, path::Path};
@@ -125,13 +126,14 @@ impl Session<'_> {
     pub(super) fn report_risks(&mut self, risks: &[Finding]) -> io::Result<()> {
         let mut titles = BTreeSet::new();
         for (index, found) in risks.iter().enumerate() {
+            let is_repeated_kind = risks[..index].iter().any(|earlier| earlier.risks == found.risks);
             let suffix = match pair_name(found) {
                 _ if index == 0 && self.reported.origins.is_empty() => String::new(),
-                Some(_) => format!(".{}-{}", found.risk_names(), index + 1),
-                None => format!(".{}", found.risk_names()),
+                None if !is_repeated_kind => format!(".{}", found.risk_names()),
+                _ => format!(".{}-{}", found.risk_names(), index + 1),
             };
             let story = self.story(&found.execution)?;
-            if titles.insert(story.title()) {
+            if titles.insert(story.title()) || is_repeated_kind {
                 self.report(found, &suffix)?;
             } else {
                 let replay =
@@ -139,8 +141,8 @@ impl Session<'_> {
                 let text = format!("the risk `{}` leads to the same failure: {replay}", found.risk_names());
                 self.emitter.send(Event::Note { text });
             }
-            if let Some(kind) = pair_name(found).or(found.principal_risk().map(|risk| risk.to_string())) {
-                self.emitter.send(Event::Risk { kind });
+            if let Some(name) = self.name(found)? {
+                self.emitter.send(Event::Risk { name });
             }
         }
         Ok(())
@@ -155,7 +157,7 @@ impl Session<'_> {
 
     /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner.
     fn report(&mut self, found: &Finding, suffix: &str) -> io::Result<()> {
-        let neighbour = self.driver.passing_neighbour(found)?;
+        let neighbour = self.without_accepted(|it| it.driver.passing_neighbour(found))?;
         let story = self.story(&found.execution)?;
         let passing = neighbour.as_ref().map(|it| self.story(&it.execution)).transpose()?.zip(neighbour.as_ref());
         let passing = passing.map(|(passing, neighbour)| {
@@ -167,9 +169,10 @@ impl Session<'_> {
         let mut parts =
             Vec::from_iter(self.driver.callables().and_then(|callables| test_to_paste(callables, &found.schedule)));
         let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
-        let is_repeated = found.risks.is_empty() && !self.reported.origins.is_empty();
+        let name = self.name(found)?;
+        let is_repeated = name.is_none() && !self.reported.origins.is_empty();
         let advice = risks
-            .chain((!self.job.policy.expects_failure && !is_repeated).then(|| self.advice(found)))
+            .chain((!self.job.policy.expects_failure && !is_repeated).then(|| self.advice(found, name.as_ref())))
             .collect::<Vec<_>>();
         parts.extend(
             self.job
@@ -212,30 +215,30 @@ impl Session<'_> {
         }
     }
 
-    /// How to have the run judge the finding otherwise.
-    fn advice(&self, found: &Finding) -> String {
-        let lines = |setting: &str| settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, setting);
+    /// The name under which the settings file can accept a finding. A pin fails in any case.
+    fn name(&self, found: &Finding) -> io::Result<Option<String>> {
+        let name = self.driver.name(found.principal_risk(), &found.schedule, &found.execution)?;
+        Ok(name.filter(|_| found.origin != FOUND_BY_A_PIN))
+    }
+
+    /// How to have the run judge the finding with this `name` otherwise.
+    fn advice(&self, found: &Finding, name: Option<&String>) -> String {
+        let setting = name.map_or_else(|| "expect = \"fail\"".to_owned(), |name| symptom::setting([name]));
+        let lines = settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, &setting);
         let (file, kinds) = (settings_file::FILE, found.risk_names());
+        if name.is_none() {
+            return format!("until it is fixed, these lines in {file} make it a known failure:\n{lines}");
+        }
         let Some(risk) = found.principal_risk() else {
-            return format!(
-                "until it is fixed, these lines in {file} make it a known failure:\n{}",
-                lines("expect = \"fail\"")
-            );
+            return format!("To accept this finding, add to {file}:\n{lines}");
         };
         let denial = if found.risks.is_subset(&self.job.policy.denied) {
             "It fails the run because it is denied.".to_owned()
         } else {
             format!("`--deny {kinds}` makes it fail the run.")
         };
-        if let Some(pair) = pair_name(found) {
-            let lines = settings_file::lines_to_accept_races(&[&pair]);
-            return format!("{denial} To accept it, use `--accept-risks`, or add to {file}:\n{lines}");
-        }
         let limits = if risk == Risk::Outages { limits_to_state(found.schedule.injections()) } else { String::new() };
-        format!(
-            "{limits}{denial} To accept it, use `--without {risk}` or `--accept-risks`, or add to {file}:\n{}",
-            lines(&format!("accept = [\"{risk}\"]"))
-        )
+        format!("{limits}{denial} To accept this finding, use `--accept-risks`, or add to {file}:\n{lines}")
     }
 
     pub(super) fn story<'e>(&self, execution: &'e Execution) -> io::Result<Story<'e>> {

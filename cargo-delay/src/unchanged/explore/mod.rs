@@ -18,6 +18,7 @@ mod server;
 mod session;
 mod sharing;
 mod story;
+mod symptom;
 mod traces;
 mod triage;
 mod verdict;

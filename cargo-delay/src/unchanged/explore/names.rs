@@ -3,7 +3,12 @@
 use crate::{suite::job::Job, unchanged::code_map};
 use delay_formats::site::is_std_file;
 use delay_sim::wire::{CODE_BYTES, Code, Site};
-use std::{cell::RefCell, collections::HashMap, fs, io, rc::Rc};
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::HashMap,
+    fs, io,
+    rc::Rc,
+};
 
 /// A return address, and what the binary says about it.
 pub(super) struct Frame {
@@ -39,6 +44,17 @@ impl Frame {
 
 fn package_of(line: &str) -> &str {
     line.rsplit_once("/src/").map_or("", |(package, _)| package)
+}
+
+/// The names in the test binary, once they have been needed. Clones share them.
+#[derive(Default, Clone)]
+pub(super) struct LazyNames(Rc<OnceCell<Rc<Names>>>);
+
+impl LazyNames {
+    pub(super) fn get(&self, job: &Job) -> io::Result<Rc<Names>> {
+        let names = self.0.get().cloned().map_or_else(|| Names::of(job).map(Rc::new), Ok)?;
+        Ok(Rc::clone(self.0.get_or_init(|| names)))
+    }
 }
 
 /// Source lines and functions by address.

@@ -5,7 +5,9 @@ use super::{
     constants::Constants,
     gateway::Gateway,
     lookahead::Lookahead,
+    names::LazyNames,
     sharing,
+    symptom::symptom,
 };
 use crate::{
     run::{family::Family, outcome::is_sigkill},
@@ -44,7 +46,8 @@ pub(super) struct Server<'a> {
     connection: Connection,
     /// `None` once it is known that executions could disturb each other.
     lookahead: Option<Lookahead>,
-    runner: Option<String>,
+    job: &'a Job,
+    pub(super) names: LazyNames,
     pub(super) gateway: Gateway<'a>,
     emitter: &'a Emitter,
     constants: Constants<'a>,
@@ -101,7 +104,8 @@ impl<'a> Server<'a> {
             child,
             connection,
             lookahead: Some(Lookahead::new(command, scratch)),
-            runner: job.runner.first().cloned(),
+            job,
+            names: LazyNames::default(),
             gateway,
             emitter,
             constants: Constants::of(&job.binary),
@@ -134,7 +138,7 @@ impl<'a> Server<'a> {
         if let Some(execution) = self.connection.ask(request)? {
             return Ok(execution);
         }
-        let cause = self.runner.as_ref().map_or_else(String::new, |runner| {
+        let cause = self.job.runner.first().map_or_else(String::new, |runner| {
             format!(". Does cargo's runner `{runner}` pass on the environment, standard input and standard output?")
         });
         Err(io::Error::other(format!(
@@ -192,6 +196,10 @@ impl Runner for Server<'_> {
 
     fn elapsed(&self) -> Duration {
         self.started.elapsed().saturating_sub(self.gateway.waited)
+    }
+
+    fn symptom(&self, execution: &Execution, expected: &[u32]) -> io::Result<String> {
+        Ok(symptom(&*self.names.get(self.job)?, self.job, execution, expected))
     }
 
     fn is_constant(&mut self, word: &str) -> bool {

@@ -1,13 +1,19 @@
 //! What all requests for one unchanged test need: its driver, the names in its binary, and the way back to the runner.
 
-use super::{budget, names::Names, server::Server, story::Story};
+use super::{
+    budget,
+    names::{LazyNames, Names},
+    server::Server,
+    story::Story,
+};
 use crate::suite::job::Job;
 use delay_driver::{
+    accepted::Accepted,
     driver::{Driver, Runner as _},
     execution::Execution,
 };
 use delay_formats::protocol::{Emitter, ErrorKind, Overrides, Terms, Verdict};
-use std::{cell::OnceCell, io, path::Path, rc::Rc};
+use std::{io, mem, path::Path, rc::Rc};
 
 /// The result of a request.
 pub(super) struct Ended {
@@ -35,17 +41,6 @@ pub(super) struct Reported {
     pub(super) titles: Vec<String>,
 }
 
-/// The names in the test binary, once they have been needed.
-#[derive(Default)]
-pub(super) struct LazyNames(OnceCell<Rc<Names>>);
-
-impl LazyNames {
-    pub(super) fn get(&self, job: &Job) -> io::Result<Rc<Names>> {
-        let names = self.0.get().cloned().map_or_else(|| Names::of(job).map(Rc::new), Ok)?;
-        Ok(Rc::clone(self.0.get_or_init(|| names)))
-    }
-}
-
 pub(super) struct Session<'a> {
     pub(super) job: &'a Job,
     pub(super) emitter: &'a Emitter,
@@ -61,7 +56,20 @@ impl<'a> Session<'a> {
         let (budget, terms) = budget::resolve(flags, job).map_err(io::Error::other)?;
         let mut driver = Driver::new(Server::start(job, emitter, scratch)?, budget);
         driver.conditions.add(&job.conditions);
-        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names: LazyNames::default() })
+        driver.accepted = Accepted::new(&flags.accepted_findings);
+        if job.policy.accepts_new_risks {
+            driver.accepted.include_new_risks();
+        }
+        let names = driver.runner.names.clone();
+        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names })
+    }
+
+    /// Does `work` as if no finding were accepted.
+    pub(super) fn without_accepted<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        let accepted = mem::take(&mut self.driver.accepted);
+        let result = work(self);
+        self.driver.accepted = accepted;
+        result
     }
 
     /// Reads the debug information at the first call.

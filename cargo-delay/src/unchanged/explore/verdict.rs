@@ -51,7 +51,7 @@ impl Session<'_> {
         if let Some(turn) = self.job.turn.filter(|_| self.driver.runner.gateway.used().next().is_some()) {
             self.driver.budget.run_share = turn.share();
         }
-        let Some(other_failures) = self.replay_pins()? else { return Ok(self.failed()) };
+        let Some(other_failures) = self.without_accepted(Self::replay_pins)? else { return Ok(self.failed()) };
         let mut other_failures = other_failures.iter();
         let mut explore = |driver: &mut _, survey: &mut _| {
             other_failures.try_for_each(|schedule| phases::adopt(driver, survey, schedule, "found near a pin"))?;
@@ -147,6 +147,12 @@ impl Session<'_> {
         let set_aside = self.driver.set_aside.clone();
         let mut statement = Statement::new(&survey, &budget, &conditions, &set_aside, |schedule| self.title(schedule))?;
         statement.add_accepted(&policy.accepted);
+        let accepted = self.driver.accepted.results(&survey.requested);
+        let found: Vec<_> = accepted.iter().filter(|(_, is_found)| *is_found).map(|(name, _)| name.as_str()).collect();
+        statement.add_accepted_findings(&found);
+        for (name, is_found) in accepted {
+            self.emitter.send(Event::Accepted { name, is_found });
+        }
         statement.add_faults(&self.driver.faults);
         statement.lines.extend(self.name_excused_failures()?);
         statement

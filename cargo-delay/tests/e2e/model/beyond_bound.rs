@@ -68,7 +68,17 @@ fn the_risk_is_replayed_pinned_and_set_in_the_settings_file() {
     deny("beyond-bound");
     project.delay(&["test", "warned"]).ends_with(100);
     project.delay(&["test", "warned", "--accept-risks"]).ends_with(0).says(&["now accepts 1 risk in 1 test"]);
-    project.delay(&["test", "warned"]).ends_with(0).does_not_say(TITLE);
+    project.delay(&["test", "warned"]).ends_with(0).says(&["1 accepted finding"]).does_not_say(TITLE);
+    for _ in 0..2 {
+        let entry = project.delay(&["test", "two_clients"]).ends_with(100).entries_to_paste();
+        project.write(".config/delay.toml", &(project.read(".config/delay.toml") + &entry));
+    }
+    let fixed = "[[overrides]]\nfilter = 'test(=two_clients)'\naccept-findings = ['beyond-bound: deadlock']";
+    project.write(".config/delay.toml", &(project.read(".config/delay.toml") + fixed));
+    project
+        .delay(&["test", "two_clients"])
+        .ends_with(0)
+        .says(&["2 accepted findings", "`beyond-bound: deadlock` was not found"]);
 
     project.write(".config/delay.toml", "");
     let trace = Project::trace("beyond_kept", "beyond_kept__warned");

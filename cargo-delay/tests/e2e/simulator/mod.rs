@@ -1,5 +1,6 @@
 //! Unchanged tests, which the simulator runs.
 
+mod accepted;
 mod builds;
 mod causes;
 mod clusters;

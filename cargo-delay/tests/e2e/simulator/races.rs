@@ -93,6 +93,17 @@ fn a_failing_scenario_is_shrunk_and_printed_as_a_test_that_fails_too() {
 }
 
 #[test]
+fn a_pair_of_operations_is_accepted_with_its_effect() {
+    let project = project();
+    let explore = || explore(&project, "50", "--exact races::racy_wake_up");
+    let entry = explore().ends_with(100).says(&["['operations: pop & push: hang']"]).entries_to_paste();
+    project.write(".config/delay.toml", &entry);
+    explore().ends_with(0).says(&["1 accepted finding"]);
+    project.write(".config/delay.toml", &entry.replace(": hang", ": wrong result"));
+    explore().ends_with(100);
+}
+
+#[test]
 fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
     let project = project();
     explore(&project, "30", "requests::racy_").ends_with(0).says(&["6 passed"]).does_not_say("of requests raced");
@@ -105,7 +116,8 @@ fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
             "risk `requests`",
             "> then      GET /        200 likes: 1      200 likes: 2",
             "  before    POST /orders  201               201\n  before    POST /orders  201               201\n  caller 1",
-            "accept-races = [\"POST /orders & POST /orders\"]",
+            "accept-findings = ['requests: POST /orders & POST /orders: POST /orders 201']",
+"accept-findings = ['requests: POST /likes & POST /likes: GET / 200 likes']",
         ]);
     }
     let both = explore(&project, "30", "socket::like layer::like --race-requests").ends_with(0).stderr;
@@ -120,7 +132,7 @@ fn the_outcome_has_the_end_of_the_test_and_the_requests_of_the_service_but_no_se
             "the service sends POST /charges/{id}  2 requests        1 request",
             "> then      the test",
             "(likes: 2 != 1)",
-            "accept-races = [\"POST /likes#like & POST /likes#like\"]",
+            "accept-findings = ['requests: POST /likes#like & POST /likes#like: ",
             "1 passed",
         ])
         .does_not_say("SEKRET");
@@ -134,7 +146,10 @@ fn a_race_of_requests_replays_and_can_be_pinned_or_accepted() {
     let path = trace("requests::racy_socket::close");
     assert!(!fs::read_to_string(&path).unwrap().contains("SEKRET"));
     project.delay(&["replay", &path, "--lib"]).ends_with(0).says(&["as recorded: no serial order of POST /deposits"]);
-    explore(&project, "30", "racy_socket::close --accept-risks").ends_with(0).says(&["now accepts 1 pair of routes"]);
+    explore(&project, "30", "racy_socket::close --accept-risks").ends_with(0).says(&["now accepts 1 risk in 1 test"]);
+    explore(&project, "30", "racy_socket::close --deny risks").ends_with(0).says(&["1 accepted finding"]);
+    let whole_pair = "[[overrides]]\nfilter = 'all()'\naccept-races = ['POST /deposits & DELETE /account']\n";
+    project.write(".config/delay.toml", &(project.read(".config/delay.toml") + whole_pair));
     explore(&project, "30", "::close --deny risks -v")
         .ends_with(0)
         .says(&["because the settings file accepts it", "4 passed"]);

@@ -193,6 +193,12 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
+    /// The entries for the settings file that the reports offer.
+    pub(crate) fn entries_to_paste(&self) -> String {
+        let lines: Vec<_> = self.stderr.lines().collect();
+        lines.windows(3).filter(|it| it[0].trim() == "[[overrides]]").map(|it| it.join("\n") + "\n").collect()
+    }
+
     /// That the command ended with this code.
     #[track_caller]
     pub(crate) fn ends_with(self, code: i32) -> Self {

@@ -13,7 +13,7 @@ pub enum Judgement {
     EndSearch(Box<Ended>),
     /// The search goes on within the bound only.
     EndSamples,
-    /// The sample rested on a wrong assumption, so further samples run with these options.
+    /// The failure is accepted, or rested on a wrong assumption. Further samples run with these options.
     Retry(Box<Options>),
 }
 

@@ -31,6 +31,9 @@ pub(super) fn judge(
     if risk.get().is_some() {
         return Judgement::EndSamples;
     }
+    if ended.outcome.stop.finding().is_some_and(|finding| (session.is_accepted)(&finding.violation)) {
+        return Judgement::Retry(Box::new(ended.options));
+    }
     session.budget = session.budget.renewed();
     (session.program.options, session.on_failure) = (ended.options, session.on_risk);
     let mut run = Run { first, ..Run::new(&mut session, explorer) };
@@ -40,11 +43,12 @@ pub(super) fn judge(
         return if options == ended.options { Judgement::EndSamples } else { Judgement::Retry(Box::new(options)) };
     };
     let (Some(finding), Some(failure)) = (stop.finding(), run.failure) else { return Judgement::EndSamples };
-    let (smallest, mut failure) = session.minimise(explorer, finding, failure);
+    let (smallest, minimised) = session.minimise(explorer, finding, failure.clone());
     if session.settings.max_delays.is_none_or(|bound| smallest.delays() <= bound) {
         let outcome = Outcome { coverage, stop: smallest.into() };
         return Judgement::EndSearch(Box::new(Ended { outcome, options: session.program.options }));
     }
+    let mut failure = if (session.is_accepted)(&minimised.violation) { failure } else { minimised };
     session.narrate(explorer, &failure.trace, &mut failure.story);
     risk.get_or_init(|| failure);
     Judgement::EndSamples

@@ -300,6 +300,7 @@ impl<'b> Run<'_, 'b> {
             progress: self.progress,
             on_failure: &|_| {},
             on_risk: &|_| {},
+            is_accepted: &|_| false,
             checkpoint: None,
         }
     }
@@ -312,12 +313,19 @@ impl<'b> Run<'_, 'b> {
             saved.store(self.save(failure, &file), Ordering::Relaxed);
             self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path(), pins);
         };
+        let accepted = risk::Accepted::new(self, resolved);
+        let is_accepted = &|violation: &Violation| accepted.contains(violation);
         let on_risk = |risk: &Failure| {
+            // Minimising can turn a new failure into an accepted one. The first form then stays.
+            if is_accepted(&risk.violation) {
+                return;
+            }
             saved.store(self.save(risk, &file), Ordering::Relaxed);
             self.announce_risk(risk, resolved, pins, path());
         };
         let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
-        let setup = Setup { on_failure: &on_failure, on_risk: &on_risk, checkpoint, ..self.setup(resolved) };
+        let setup =
+            Setup { on_failure: &on_failure, on_risk: &on_risk, is_accepted, checkpoint, ..self.setup(resolved) };
         let mut inspected =
             match with_session(&setup, Work::Explore, |session, explorer| session.inspect(explorer, counts)) {
                 Ok(inspected) => inspected,
@@ -327,7 +335,7 @@ impl<'b> Run<'_, 'b> {
             self.emitter.send(Event::Reach(reach));
         }
         if inspected.risk.is_none() && !inspected.report.is_failure() {
-            inspected.risk = pins.risk.clone().inspect(on_risk);
+            inspected.risk = pins.risk.clone().filter(|risk| !is_accepted(&risk.violation)).inspect(on_risk);
         }
         let report = &inspected.report;
         if let Some(text) = checkpoint.and_then(|checkpoint| checkpoint.warning(&report.coverage)) {
@@ -337,6 +345,7 @@ impl<'b> Run<'_, 'b> {
             self.warn("this is a resumed search: if the program or its input has changed since it was saved, remove the saved search to start again".to_owned());
         }
         let mut ended = self.judged(&inspected, resolved, pins, path());
+        accepted.tell(self.emitter, &mut ended.finished);
         let mut settings = resolved.words();
         if resolved.config.inconclusive == Some(Inconclusive::Deny) {
             // Some doubts only show when shards are merged.

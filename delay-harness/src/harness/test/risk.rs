@@ -9,13 +9,80 @@ use crate::harness::{
     warn,
 };
 use delay_formats::{
-    protocol::{BEYOND_BOUND_RISK, Event, Finding, Terms, Verdict},
+    numbers::count,
+    protocol::{BEYOND_BOUND_RISK, Emitter, Event, Finding, Finished, Terms, Verdict},
+    symptom::{self, KIND_SEPARATOR, of_message, of_statement},
     trace::pin,
+    verdict::Violation,
 };
-use std::{fs, path::Path, sync::atomic::Ordering};
+use std::{
+    fs,
+    path::Path,
+    sync::atomic::{AtomicBool, Ordering},
+};
 
 const HOW_TO_DENY: &str = "`beyond_bound = \"deny\"`, `--deny beyond-bound` or DELAY_BEYOND_BOUND=deny";
-const HOW_TO_ACCEPT: &str = "`beyond_bound = \"off\"`, `--without beyond-bound` or DELAY_BEYOND_BOUND=off";
+const HOW_TO_TURN_OFF: &str = "`beyond_bound = \"off\"`, `--without beyond-bound` or DELAY_BEYOND_BOUND=off";
+
+/// The findings that the settings file accepts for a test.
+pub(super) struct Accepted<'a> {
+    directory: &'a Path,
+    test: &'a str,
+    /// Each name, and whether a sample has had that finding.
+    names: Vec<(&'a String, AtomicBool)>,
+}
+
+impl<'a> Accepted<'a> {
+    pub(super) fn new(run: &'a Run<'_, '_>, resolved: &'a Resolved) -> Self {
+        let names = resolved.accepted_findings.iter().filter(|_| resolved.config.beyond_bound != BeyondBound::Off);
+        Self {
+            directory: &run.manifest_dir,
+            test: &run.name.path,
+            names: names.map(|name| (name, false.into())).collect(),
+        }
+    }
+
+    /// Whether a `violation` is accepted. If so, its finding counts as found.
+    pub(super) fn contains(&self, violation: &Violation) -> bool {
+        let name = name_of(violation, self.directory, self.test);
+        let matching = || self.names.iter().filter(|(accepted, _)| **accepted == name);
+        matching().for_each(|(_, is_found)| is_found.store(true, Ordering::Relaxed));
+        matching().next().is_some()
+    }
+
+    /// Tells cargo-delay which findings were found, and counts those in the result.
+    pub(super) fn tell(&self, emitter: &Emitter, finished: &mut Finished) {
+        let mut found = 0;
+        for (name, is_found) in &self.names {
+            let is_found = is_found.load(Ordering::Relaxed);
+            found += u64::from(is_found);
+            emitter.send(Event::Accepted { name: (*name).clone(), is_found });
+        }
+        for statement in finished.summary.iter_mut().chain([&mut finished.coverage]).filter(|_| found > 0) {
+            let end = statement.find('\n').unwrap_or(statement.len());
+            statement.insert_str(end, &format!("; {} beyond the bound", count(found, "accepted finding")));
+        }
+    }
+}
+
+/// The name under which the settings file accepts a `violation` of a `test`, whose package is in `directory`.
+fn name_of(violation: &Violation, directory: &Path, test: &str) -> String {
+    let kind = violation.kind();
+    let symptom = match violation {
+        Violation::Panic { message, place, .. } => {
+            place.as_ref().and_then(|place| of_statement(directory, place, test)).unwrap_or_else(|| of_message(message))
+        }
+        Violation::Error { message } => format!("{kind} {}", of_message(message)),
+        Violation::Monitor { monitor: name, message, .. } => format!("{kind} {name}: {}", of_message(message)),
+        Violation::Invariant { name, .. } | Violation::Unhandled { state: name, .. } => format!("{kind} {name}"),
+        Violation::Hot { monitor, .. }
+        | Violation::Lasso { monitor, .. }
+        | Violation::Temperature { monitor, .. }
+        | Violation::DeadEnd { monitor: Some(monitor), .. } => format!("monitor {monitor} stays hot"),
+        _ => kind.to_owned(),
+    };
+    [BEYOND_BOUND_RISK, &symptom].join(KIND_SEPARATOR)
+}
 
 impl Run<'_, '_> {
     /// Tells cargo-delay what to report if it has to kill the test. The new terms also allow time for minimising.
@@ -72,14 +139,21 @@ impl Run<'_, '_> {
             finished.verdict = Verdict::Risk(BEYOND_BOUND_RISK.to_owned());
         }
         self.emitter.send(Event::Finding(finding));
+        self.emitter.send(Event::Risk { name: name_of(&risk.violation, &self.manifest_dir, name) });
         ended
     }
 
     fn risk_finding(&self, risk: &Failure, config: &Config, pins: &Pins, path: Option<&Path>) -> Finding {
         let finding = self.finding(risk, "found by a sample beyond the bound", path, pins);
         let deny = if config.beyond_bound == BeyondBound::Deny { "it is denied by" } else { "deny it with:  " };
+        let (package, test) = (&self.name.package, &self.name.path);
+        let entry = format!(
+            "To accept this finding under `cargo delay test`, use `--accept-risks`, or add to .config/delay.toml:\n\
+             [[overrides]]\nfilter = 'package(={package}) & test(={test})'\n{}",
+            symptom::setting([&name_of(&risk.violation, &self.manifest_dir, test)])
+        );
         let report = format!(
-            "{}\nrisk `{BEYOND_BOUND_RISK}`: {}\n{deny} {HOW_TO_DENY}\naccept it with: {HOW_TO_ACCEPT}\n",
+            "{}\nrisk `{BEYOND_BOUND_RISK}`: {}\n{deny} {HOW_TO_DENY}\nturn it off by: {HOW_TO_TURN_OFF}\n{entry}\n",
             finding.report,
             config.excess(risk.trace.delays)
         );

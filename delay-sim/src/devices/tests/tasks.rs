@@ -143,6 +143,7 @@ fn an_execution_ends_soon_after_a_panic_that_nobody_can_join() {
         (5, "rr", false, true, false),
         (5, "rr", true, false, false),
         (5, "rr no-task-panics", true, true, false),
+        (5, "rr all-task-panics", true, true, false),
         (4, "rr", true, true, false),
     ] {
         let (mut scheduler, Devices { mut tasks, .. }) = start(settings, &[]);

@@ -62,7 +62,8 @@ impl<'a> Story<'a> {
         // The panic that makes it a failure. `resume_unwind` passes that of a task on without a word.
         let last = match execution.failure() {
             Some(Failure::UnjoinedPanic) => {
-                panics().find(|(_, event)| Some(event.site.caller) == execution.unjoined_panic())
+                let caller = execution.unjoined_panics().find(|it| !usual.contains(it)).or(execution.unjoined_panic());
+                panics().find(|(_, event)| Some(event.site.caller) == caller)
             }
             Some(Failure::Test) if execution.returned_error().is_none() => {
                 panics().rfind(|(_, event)| event.process == MAIN).or_else(|| panics().next_back())

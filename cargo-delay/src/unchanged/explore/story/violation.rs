@@ -17,7 +17,7 @@ impl Story<'_> {
     pub(super) fn violation(&self, panic: Option<&Event>) -> Vec<String> {
         let Execution { outcome, totals, mismatch, .. } = self.execution;
         vec![match (outcome, panic) {
-            (Outcome::Passed | Outcome::SetAside, _) => return Vec::new(),
+            (Outcome::Passed | Outcome::SetAside | Outcome::Accepted, _) => return Vec::new(),
             (Outcome::Unknown(why), _) => why.clone(),
             (Outcome::Failed(Failure::NotSerial), _) => {
                 return mismatch.iter().flat_map(|it| outcome::lines(it)).collect();

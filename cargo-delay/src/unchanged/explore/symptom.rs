@@ -1,0 +1,50 @@
+//! Finds the statement at which an execution has failed, for the name of its finding.
+
+use super::names::Names;
+use crate::suite::job::Job;
+use delay_driver::execution::{Execution, Failure};
+use delay_formats::symptom::{of_message, of_statement};
+use delay_sim::wire::{Event, Kind, MAIN};
+
+/// The symptom of a narrated `execution`. The `expected` panics are those of a passing one.
+pub(super) fn symptom(names: &Names, job: &Job, execution: &Execution, expected: &[u32]) -> String {
+    let panics = || execution.events.iter().filter(|event| event.kind == Kind::Panic);
+    let panic = match execution.unjoined_panic() {
+        Some(caller) => panics().find(|event| event.site.caller == caller),
+        None => panics().find(|event| !expected.contains(&event.site.caller)),
+    };
+    match (panic, execution.failure()) {
+        (Some(panic), _) => of_panic(names, job, execution, panic),
+        (None, Some(Failure::Signal(signal))) => format!("signal {signal}"),
+        (None, Some(Failure::Deadlock | Failure::Endless)) => {
+            // Other tasks may only be idle.
+            let last = execution.events.iter().rfind(|event| event.task == MAIN && event.site.own != 0);
+            let statement = last.and_then(|event| quote(job, names.frame(event.site.own).line.as_ref()?));
+            statement.map_or_else(|| "hang".to_owned(), |statement| format!("hang at {statement}"))
+        }
+        (None, _) => execution.returned_error().map_or_else(|| "panic".to_owned(), |error| of_message(&error)),
+    }
+}
+
+fn quote(job: &Job, place: &str) -> Option<String> {
+    of_statement(job.root.as_ref(), place, &job.path)
+}
+
+fn of_panic(names: &Names, job: &Job, execution: &Execution, panic: &Event) -> String {
+    let ((place, message), own) = (execution.panic_text(panic), names.frame(panic.site.own));
+    // Only the files of the workspace have relative paths.
+    let place = if place.starts_with('/') { own.line.clone().unwrap_or(place) } else { place };
+    let statement = quote(job, &place).unwrap_or_else(|| of_message(&message));
+    // One assertion in a helper of the test can check many things, which the calls of the helper tell apart.
+    let test = format!("{}::{}", job.krate, job.path);
+    let is_test = |symbol: &str| symbol.split("::{").next() == Some(&test);
+    if is_test(&own.symbol) || !own.is_in(test.trim_end_matches(|it| it != ':')) {
+        return statement;
+    }
+    let caller =
+        execution.stack(panic).iter().map(|address| names.frame(*address)).find(|frame| is_test(&frame.symbol));
+    match caller.and_then(|frame| quote(job, frame.line.as_ref().filter(|line| **line != place)?)) {
+        Some(call) => format!("{statement}, from {call}"),
+        None => statement,
+    }
+}
