@@ -18,7 +18,7 @@ pub(crate) struct UnchangedArgs {
     /// Do not search for these kinds of RISK, even if they are denied.
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     pub(crate) without: Vec<RiskName>,
-    /// Accept the risks that this run finds, in .config/delay.toml. `--deny risks` then fails only on new ones.
+    /// Accept the risks that this run finds, in .config/delay.toml. --strict then fails only on new ones.
     #[arg(long)]
     pub(crate) accept_risks: bool,
     /// Go on searching a test after a failure, and report each distinct failure once.
@@ -100,10 +100,7 @@ impl RiskName {
         match self {
             Self::Kind(risk) => (risk.name(), risk.help()),
             Self::Risks => ("risks", "All risks above"),
-            Self::BeyondBound => (
-                BEYOND_BOUND_RISK,
-                "A delay test fails with more delays than its `max_delays`. This kind needs no --unchanged",
-            ),
+            Self::BeyondBound => (BEYOND_BOUND_RISK, "A delay test fails with more delays than its `max_delays`"),
             Self::Workers => (
                 "workers",
                 "This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread",

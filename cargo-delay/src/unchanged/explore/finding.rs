@@ -235,7 +235,7 @@ impl Session<'_> {
         let denial = if found.risks.is_subset(&self.job.policy.denied) {
             "It fails the run because it is denied.".to_owned()
         } else {
-            format!("`--deny {kinds}` makes it fail the run.")
+            format!("`--strict` or `--deny {kinds}` makes it fail the run.")
         };
         let limits = if risk == Risk::Outages { limits_to_state(found.schedule.injections()) } else { String::new() };
         format!("{limits}{denial} To accept this finding, use `--accept-risks`, or add to {file}:\n{lines}")
