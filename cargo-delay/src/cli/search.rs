@@ -40,7 +40,7 @@ pub(crate) struct SearchArgs {
     /// The seed of all random decisions [default: 0].
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// How long to search each test, such as 30s or 5m [default: 10s; a delay test adds up to 30s for its baseline and 10s
+    /// How long to search each test, such as 30s or 5m [default: 10s, plus up to 30s for the baseline and up to 10s
     /// for random incidents].
     ///
     /// Without this flag, an unchanged test may end sooner, and --run-budget limits its baseline.

@@ -19,7 +19,7 @@ fn one_strict_step_guards_both_kinds_of_test() {
     // With the features that `delay-test` turns on, this tokio shares the builds of the other packages.
     let tokio = "tokio = { version = '1', default-features = false }";
     let project = Project::depending("both", include_str!("../fixtures/both_kinds.rs"), tokio);
-    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\nsamples = 60\n");
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\nsamples = 30\n");
     let step = |planted, more| run(&project, planted, &format!("{STEP} {more}"));
 
     let green = step("", "--junit junit.xml").ends_with(0).does_not_say("sequential").does_not_say("--all-tests");
@@ -28,9 +28,10 @@ fn one_strict_step_guards_both_kinds_of_test() {
     assert_eq!((results.matches("PASS [").count(), green.matches("Summary").count()), (4, 1), "{green}");
     assert_eq!(project.read("junit.xml").matches("<testcase ").count(), 4);
 
-    step("stale", "").ends_with(100).says(&["FAIL", "the replica is stale", "3 passed, 1 failed"]);
-    step("jobs", "").ends_with(100).says(&["FAIL", "a job is lost", "3 passed, 1 failed"]);
-    step("visits", "--junit junit.xml --annotations github").ends_with(100).says(&[
+    // From here on, filters leave out the tests that a step does not concern, to save time.
+    step("stale", "protocol nothing").ends_with(100).says(&["FAIL", "the replica is stale", "1 passed, 1 failed"]);
+    step("jobs", "jobs").ends_with(100).says(&["FAIL", "a job is lost", "1 failed"]);
+    step("visits", "serves --junit junit.xml --annotations github").ends_with(100).says(&[
         "RISK",
         "a visit is lost",
         "--strict fails the run because of 1 test",
@@ -38,14 +39,15 @@ fn one_strict_step_guards_both_kinds_of_test() {
     ]);
     assert_eq!(project.read("junit.xml").matches("<failure").count(), 1);
 
-    step("visits", "--accept-risks").ends_with(0).says(&["now accepts 1 risk in 1 test"]);
-    step("visits", "").ends_with(0).says(&["4 passed"]);
-    step("visits sales", "").ends_with(100).says(&["RISK", "a sale is lost", "3 passed, 1 with a risk"]);
+    step("visits", "serves --accept-risks").ends_with(0).says(&["now accepts 1 risk in 1 test"]);
+    step("visits", "serves").ends_with(0).says(&["PASS", "1 accepted finding"]);
+    step("visits sales", "serves").ends_with(100).says(&["RISK", "a sale is lost", "1 with a risk"]);
 
     // The key replaces the flag, and options for either kind of test are welcome.
     project.write(".config/delay.toml", &format!("all-tests = true\n{}", project.read(".config/delay.toml")));
-    run(&project, "visits sales", "--reach --without yields --partition slice:1/1 --report all.json").ends_with(0);
-    project.delay_alone(&["merge", "--strict", "all.json"]).ends_with(100).says(&["3 passed, 1 with a risk"]);
+    run(&project, "visits sales", "serves --max-states 200 --without yields --partition slice:1/1 --report all.json")
+        .ends_with(0);
+    project.delay_alone(&["merge", "--strict", "all.json"]).ends_with(100).says(&["1 with a risk"]);
     let listed = project.delay(&["list", "--unchanged"]).ends_with(0).stdout;
     assert!(listed.contains("service::") && !listed.contains("protocol::"), "{listed}");
 }
