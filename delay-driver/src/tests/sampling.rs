@@ -108,7 +108,7 @@ fn a_search_whose_first_schedule_runs_out_of_time_has_no_baseline() {
     let (limited, _) = statement(slow(), Budget { time: Some(Duration::from_secs(10)), ..Budget::default() });
     assert_eq!(limited.summary(), "inconclusive: with a slow task, the first schedule ran out of time (see --budget)");
     let (extended, _) = statement(slow(), Budget::default());
-    assert!(extended.doubts.is_empty() && !extended.summary().contains("no verdict"), "{extended:?}");
+    assert!(extended.doubts.is_empty() && !extended.summary().contains("neither passed"), "{extended:?}");
 }
 
 #[test]
