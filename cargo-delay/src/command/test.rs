@@ -13,22 +13,22 @@ use crate::{
     run::{
         OnFailure, Plan, RunEvent,
         interrupt::Interrupt,
-        outcome::Status,
         rounds::{self, Slow},
+        strict::{self, Allowed},
     },
     suite::{
         discover::{Found, Test},
         filter::{self, Filter},
         partition,
     },
-    unchanged::SettingsFile,
+    unchanged::{Findings, SettingsFile},
 };
 use delay_formats::{
     numbers::count,
     protocol::{self, Command, Shard},
     variables::{BUDGET, SAMPLES},
 };
-use std::{collections::BTreeMap, io::Write as _, thread, time::Instant};
+use std::{io::Write as _, thread, time::Instant};
 
 /// The variables by which a person sets the threads of a search, its part and its checkpoint, without this command.
 const JOBS_ENV: &str = "DELAY_JOBS";
@@ -36,21 +36,22 @@ const SHARD_ENV: &str = "DELAY_SHARD";
 const CHECKPOINT_ENV: &str = "DELAY_CHECKPOINT";
 
 /// Runs the tests that the filter admits.
-pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Error> {
-    let TestArgs { filter, search, unchanged, runner, export, cargo } = arguments;
-    let filter = Filter::new(filter)?;
+pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code, Error> {
+    let filter = Filter::new(&arguments.filter)?;
     // Before anything is built and run: to lose the report of a long run helps nobody.
-    let saving = runner.report.as_deref().map(Saving::begin).transpose()?;
-    let workspace = Workspace::load(cargo)?;
+    let saving = arguments.runner.report.as_deref().map(Saving::begin).transpose()?;
+    let workspace = Workspace::load(&arguments.cargo)?;
+    let file = SettingsFile::load(&workspace)?;
+    file.select_kinds(&mut arguments.cargo);
+    let arguments @ TestArgs { search, unchanged, runner, export, cargo, .. } = &arguments;
     let shard = shard(search, &workspace.config)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    let file = SettingsFile::load(&workspace)?;
     if cargo.is_unchanged() {
         UnchangedArgs::refuse_exhaustive_options(arguments)?;
     }
     let is_provisional = starts_provisionally(&workspace, arguments)?;
     let found = find_tests(&workspace, cargo, output)?;
-    let remarks = remarks(&workspace, arguments, &file, &found, output);
+    let remarks = |findings: &Findings| remarks(&workspace, arguments, &file, &found, findings, output);
     let mut tests = filter.select(&found.tests);
     filter::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
     unchanged.apply(&file, &mut tests, shows_details(arguments, output));
@@ -60,33 +61,24 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     export.begin(&tests)?;
     if is_empty {
         export.finish(&tests, &Summary { skipped, ..Summary::default() })?;
-        say(&remarks)?;
+        say(&remarks(&Findings::default()))?;
         return without_tests(runner.no_tests, &found, &filter);
     }
-    // A partition may have none of the tests that an option is for.
-    if tests.iter().any(is_unchanged) || runner.partition.is_some() && found.tests.iter().any(is_unchanged) {
-        UnchangedArgs::refuse_exhaustive_options(arguments)?;
-    } else {
-        unchanged.refuse_if_given()?;
-    }
+    refuse_idle_options(arguments, &found.tests, &tests)?;
     let interrupt = Interrupt::listen()?;
-    let plan = plan(&tests, arguments, &workspace.config, &interrupt, is_provisional);
+    let plans = plans(&tests, arguments, &workspace.config, &interrupt, is_provisional);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget(search, &workspace.config));
     report.begin()?;
     let mut saved = SavedReport::of(shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
-    let (mut reach, mut risks) = (ReachTable::default(), BTreeMap::new());
-    let result = run_plan(&plan, &workspace, arguments, output, |happening| {
+    let (mut reach, mut findings) = (ReachTable::default(), Findings::default());
+    let result = run_plans(&plans, &workspace, arguments, output, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
-            let Test { binary, record, .. } = &tests[*index];
-            if let Status::Risk(kind) = run.status() {
-                let kinds = if is_unchanged(&tests[*index]) { run.story.risks.clone() } else { [kind].into() };
-                risks.insert((binary.id.clone(), record.path.clone()), kinds);
-            }
+            findings.add(&tests[*index], run);
         }
         export.tell(&tests, &happening)?;
         report.tell(happening)
@@ -98,13 +90,26 @@ pub(crate) fn test(arguments: &TestArgs, output: &OutputArgs) -> Result<Code, Er
     export.finish(&tests, &summary)?;
     result?;
     if unchanged.accept_risks {
-        say(&[file.accept(&risks)?])?;
+        say(&[file.accept(&findings)?])?;
     }
-    say(&remarks)?;
+    say(&remarks(&findings))?;
     if runner.reach {
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
     }
     Ok(if !summary.fails() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
+}
+
+/// Refuses the options that no test of the run would heed.
+fn refuse_idle_options(arguments: &TestArgs, built: &[Test], selected: &[Test]) -> Result<(), Error> {
+    // The command line of a whole run also has to work for a part of it.
+    let tests = if arguments.runner.partition.is_some() || arguments.cargo.all_tests { built } else { selected };
+    if tests.iter().all(is_unchanged) {
+        UnchangedArgs::refuse_exhaustive_options(arguments)
+    } else if tests.iter().any(is_unchanged) || arguments.cargo.all_tests {
+        Ok(())
+    } else {
+        arguments.unchanged.refuse_if_given()
+    }
 }
 
 /// Whether the run begins with a provisional build. A checkpoint belongs to one binary, so its search is optimised from the start.
@@ -116,12 +121,12 @@ fn starts_provisionally(workspace: &Workspace, arguments: &TestArgs) -> Result<b
 }
 
 /// Runs the tests, and builds them again with more optimisation when they need that.
-fn run_plan(
-    plan: &Plan<'_>,
+fn run_plans(
+    plans: &[Plan<'_>],
     workspace: &Workspace,
-    TestArgs { search, unchanged, cargo, .. }: &TestArgs,
+    TestArgs { strict, search, unchanged, cargo, .. }: &TestArgs,
     output: &OutputArgs,
-    tell: impl FnMut(RunEvent) -> Result<(), Error>,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
     let rebuild = |slow| {
         let what = match slow {
@@ -138,7 +143,18 @@ fn run_plan(
     };
     let is_bounded =
         budget(search, &workspace.config).or(search.samples).is_some() || is_set(SAMPLES.name, &workspace.config);
-    rounds::run(plan, unchanged.shared_budget(plan.tests, is_bounded), rebuild, tell)
+    rounds::run(
+        plans,
+        |plan| unchanged.shared_budget(plan.tests, is_bounded),
+        rebuild,
+        |mut event| {
+            if *strict && let RunEvent::Ended(_, run) = &mut event {
+                let open = run.story.finished.as_ref().is_some_and(strict::allows_open);
+                strict::judge(run, Allowed { risk: unchanged.accept_risks, open });
+            }
+            tell(event)
+        },
+    )
 }
 
 /// The milliseconds that the user has given to each test.
@@ -159,31 +175,33 @@ fn is_unchanged(test: &Test) -> bool {
     test.unchanged.is_some()
 }
 
-fn plan<'a>(
+/// One plan for each kind of test.
+fn plans<'a>(
     tests: &'a [Test],
-    arguments: &TestArgs,
+    TestArgs { search, runner, cargo, .. }: &TestArgs,
     config: &CargoConfig,
     interrupt: &'a Interrupt,
     is_provisional: bool,
-) -> Plan<'a> {
-    let TestArgs { search, runner, .. } = arguments;
-    // A delay test searches on all cores, an unchanged test on one and on those that are idle.
+) -> Vec<Plan<'a>> {
     let cores = search.jobs.map_or_else(cores, |jobs| jobs as usize);
-    let are_unchanged = tests.iter().all(is_unchanged);
-    let usual = if are_unchanged { cores } else { 1 };
     // A suite that passes under `cargo test` is surveyed whole: one flaky test must not hide the others.
-    let goes_on = runner.no_fail_fast || are_unchanged && !runner.fail_fast;
-    let threads = runner.test_threads.map_or(usual, |threads| threads as usize);
-    Plan {
-        tests,
-        request: if runner.reach { Command::Reach } else { Command::Test },
-        overrides: overrides(search, config, threads.min(tests.len())),
-        threads,
-        cores,
-        on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
-        interrupt,
-        cutoff: is_provisional.then(|| Instant::now() + optimise::PATIENCE),
-    }
+    let goes_on = runner.no_fail_fast || (cargo.all_tests || tests.iter().all(is_unchanged)) && !runner.fail_fast;
+    let plan = |tests: &'a [Test]| {
+        // A delay test searches on all cores, an unchanged test on one and on those that are idle.
+        let are_unchanged = tests.iter().all(is_unchanged);
+        let threads = runner.test_threads.map_or(if are_unchanged { cores } else { 1 }, |threads| threads as usize);
+        Plan {
+            tests,
+            request: if runner.reach && !are_unchanged { Command::Reach } else { Command::Test },
+            overrides: overrides(search, config, threads.min(tests.len())),
+            threads,
+            cores,
+            on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
+            interrupt,
+            cutoff: is_provisional.then(|| Instant::now() + optimise::PATIENCE),
+        }
+    };
+    tests.chunk_by(|one, next| is_unchanged(one) == is_unchanged(next)).map(plan).collect()
 }
 
 /// What the run did not look at, and what names a test that is not there.
@@ -192,6 +210,7 @@ fn remarks(
     arguments: &TestArgs,
     file: &SettingsFile<'_>,
     found: &Found,
+    findings: &Findings,
     output: &OutputArgs,
 ) -> Vec<String> {
     let cargo = &arguments.cargo;
@@ -202,15 +221,19 @@ fn remarks(
     if is_whole && found.left_out.is_empty() {
         warnings.extend(file.unused(&found.tests));
     }
+    // A shard has only a part of each search.
+    if matches!(shard(&arguments.search, &workspace.config), Ok(None)) {
+        warnings.extend(file.outdated(findings, &found.tests, is_whole && found.left_out.is_empty()));
+    }
     let mut remarks: Vec<_> = warnings.iter().map(|text| format!("{WARNING}warning{WARNING:#}: {text}")).collect();
     if !found.left_out.is_empty() && !output.quiet {
         let packages: Vec<&str> = found.left_out.iter().map(String::as_str).collect();
         let packages = if packages.len() > 3 { format!("{} packages", packages.len()) } else { packages.join(", ") };
-        remarks.push(format!("note: the ordinary tests of {packages} were left out; --unchanged explores them"));
+        remarks.push(format!("note: the ordinary tests of {packages} were left out; --all-tests explores them too"));
     }
     if found.delay_tests_left_out > 0 && !output.quiet {
         let tests = count(found.delay_tests_left_out as u64, "delay test");
-        remarks.push(format!("note: this run leaves out {tests}, which only a run without --unchanged searches"));
+        remarks.push(format!("note: this run leaves out {tests}; --all-tests explores both kinds of test"));
     }
     remarks
 }

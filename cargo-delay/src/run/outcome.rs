@@ -47,12 +47,16 @@ pub(crate) struct Story {
     pub(crate) is_postponed: bool,
     /// By the title of a finding, the key that findings with the same cause share.
     pub(crate) causes: BTreeMap<String, String>,
-    /// The kinds of risk that `--accept-risks` writes for it.
+    /// The names of the findings that `--accept-risks` writes for it.
     pub(crate) risks: BTreeSet<String>,
+    /// The accepted findings that it has looked for, and whether it has found them.
+    pub(crate) accepted: BTreeMap<String, bool>,
     /// By the hashes of their names, the databases that it has created or dropped, and whether they exist now.
     pub(crate) databases: BTreeMap<u64, bool>,
     /// Its pairs of requests, if races are on.
     pub(crate) pairs: Option<Pairs>,
+    /// `--strict` fails the run for this `RISK` or `OPEN`.
+    pub(crate) is_denied: bool,
     /// The end.
     pub(crate) finished: Option<Finished>,
     /// Why what was told cannot be trusted.
@@ -108,7 +112,8 @@ impl Story {
             Event::Reach(reach) => self.reach = Some(reach),
             Event::Postponed => self.is_postponed = true,
             Event::Cause { title, key } => drop(self.causes.insert(title, key)),
-            Event::Risk { kind } => drop(self.risks.insert(kind)),
+            Event::Risk { name } => drop(self.risks.insert(name)),
+            Event::Accepted { name, is_found } => drop(self.accepted.insert(name, is_found)),
             Event::Database { name, exists } => drop(self.databases.insert(name, exists)),
             Event::Pairs(pairs) => self.pairs = Some(pairs),
             Event::Finished(finished) => {
@@ -222,7 +227,7 @@ impl TestRun {
         self.status() == Status::Passed && self.story.finished.as_ref().is_some_and(is_once)
     }
 
-    /// Whether an unchanged test has passed, and no two lines of the workspace's code overlap in it.
+    /// Whether an unchanged test has passed, and has never had two tasks or threads ready at once.
     pub(crate) fn is_sequential(&self) -> bool {
         let summary = self.story.finished.as_ref().and_then(|finished| finished.summary.as_ref());
         self.status() == Status::Passed

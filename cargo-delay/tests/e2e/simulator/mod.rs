@@ -1,5 +1,6 @@
 //! Unchanged tests, which the simulator runs.
 
+mod accepted;
 mod builds;
 mod causes;
 mod clusters;
@@ -19,6 +20,7 @@ mod reports;
 mod schedules;
 mod servers;
 mod sometimes;
+mod strict;
 mod timing;
 mod tokio_programs;
 mod verdicts;
