@@ -4,7 +4,7 @@ use super::names::Names;
 use crate::suite::job::Job;
 use delay_driver::execution::{Execution, Failure};
 use delay_formats::symptom::{of_message, of_statement};
-use delay_sim::wire::{Event, Kind, MAIN};
+use delay_sim::wire::{Code, Event, Kind, MAIN};
 
 /// The symptom of a narrated `execution`. The `expected` panics are those of a passing one.
 pub(super) fn symptom(names: &Names, job: &Job, execution: &Execution, expected: &[u32]) -> String {
@@ -31,7 +31,9 @@ fn quote(job: &Job, place: &str) -> Option<String> {
 }
 
 fn of_panic(names: &Names, job: &Job, execution: &Execution, panic: &Event) -> String {
-    let ((place, message), own) = (execution.panic_text(panic), names.frame(panic.site.own));
+    let (place, message) = execution.panic_text(panic);
+    let mut frames = execution.stack(panic).iter().map(|address| names.frame(*address));
+    let own = frames.find(|frame| frame.code == Code::Own).unwrap_or_else(|| names.frame(panic.site.caller));
     // Only the files of the workspace have relative paths.
     let place = if place.starts_with('/') { own.line.clone().unwrap_or(place) } else { place };
     let statement = quote(job, &place).unwrap_or_else(|| of_message(&message));
@@ -41,8 +43,7 @@ fn of_panic(names: &Names, job: &Job, execution: &Execution, panic: &Event) -> S
     if is_test(&own.symbol) || !own.is_in(test.trim_end_matches(|it| it != ':')) {
         return statement;
     }
-    let caller =
-        execution.stack(panic).iter().map(|address| names.frame(*address)).find(|frame| is_test(&frame.symbol));
+    let caller = frames.find(|frame| is_test(&frame.symbol));
     match caller.and_then(|frame| quote(job, frame.line.as_ref().filter(|line| **line != place)?)) {
         Some(call) => format!("{statement}, from {call}"),
         None => statement,
