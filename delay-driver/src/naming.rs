@@ -20,7 +20,9 @@ use std::{collections::BTreeSet, io, time::Duration};
 /// The routes that differ from the nearest serial order, each with its status and a field that differs, but without values.
 fn effects_of_requests(mismatch: &Mismatch) -> String {
     let mut effects = BTreeSet::new();
-    for Row { name, raced, .. } in mismatch.rows.iter().filter(|row| row.differs) {
+    // Which of the racing responses differs depends on the serial order, so they count together.
+    let racing = Some(&mismatch.rows[mismatch.scenario.racing_slots()]).filter(|it| it.iter().any(|row| row.differs));
+    for Row { name, raced, .. } in mismatch.rows.iter().filter(|row| row.differs).chain(racing.unwrap_or_default()) {
         let status = raced.split(' ').next().filter(|word| matches!(word.parse(), Ok(100..600_u16)));
         let route = status.map_or_else(|| name.clone(), |status| format!("{name} {status}"));
         let is_field = |word: &&str| status.is_some() && !word.contains(|it: char| it.is_ascii_digit() || it == '"');

@@ -19,21 +19,21 @@ fn an_accepted_risk_outlasts_edits_and_hides_no_other() {
     let first = explore("").ends_with(100).says(&[
         GUIDE.lines().find(|line| line.starts_with("accept-findings")).unwrap(),
         "'flavor: assert_eq!(count, 2) in check, from check(views)'",
-        "'task-panics: \"on purpose\"'",
         "'slow-tasks: hang at BELL.notified().await'",
+        "'task-panics: \"on purpose\"'",
     ]);
     project.write(SETTINGS, &first.entries_to_paste());
-    explore("").ends_with(0).says(&["4 passed", ", 1 accepted finding"]).does_not_say("was not found");
+    explore("").ends_with(0).says(&[", 1 accepted finding", "4 passed"]).does_not_say("was not found");
 
     project.write("src/tests.rs", &SOURCE.replace("  // later: ", "\n"));
     let outdated = "the accepted finding `slow-tasks: hang at BELL.notified().await` was not found";
-    explore("tests::").ends_with(100).says(&["2 failed", "it's new", outdated]).does_not_say("check(views)");
+    explore("tests::").ends_with(100).says(&["it's new", "2 failed", outdated]).does_not_say("check(views)");
     let trace = Project::trace("accepted", "accepted__tests__panics");
     project.delay(&["replay", trace.to_str().unwrap(), "--lib"]).ends_with(0).says(&["as recorded", "it's new"]);
     explore("tests:: --accept-risks").ends_with(0).says(&["now accepts 3 risks in 2 tests"]);
     explore("tests:: --without slow-tasks -v")
         .ends_with(0)
-        .says(&["3 passed", "accepted: flavor: assert_eq!(add_twice().await, 2)"])
+        .says(&["accepted: flavor: assert_eq!(add_twice().await, 2)", "3 passed"])
         .does_not_say("was not found");
 
     project.write(SETTINGS, "[[overrides]]\nfilter = 'all()'\naccept-findings = ['flavor']");

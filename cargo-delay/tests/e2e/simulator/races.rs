@@ -115,9 +115,9 @@ fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
             "> caller 2  DELETE /account  201               410",
             "risk `requests`",
             "> then      GET /        200 likes: 1      200 likes: 2",
+            "accept-findings = ['requests: POST /likes & POST /likes: GET / 200 likes']",
             "  before    POST /orders  201               201\n  before    POST /orders  201               201\n  caller 1",
             "accept-findings = ['requests: POST /orders & POST /orders: POST /orders 201']",
-"accept-findings = ['requests: POST /likes & POST /likes: GET / 200 likes']",
         ]);
     }
     let both = explore(&project, "30", "socket::like layer::like --race-requests").ends_with(0).stderr;
