@@ -171,6 +171,8 @@ impl Execution {
         let goes_on = |line: &&str| {
             !line.is_empty()
                 && !line.starts_with("note: run with")
+                // libtest's marks for a test that has passed or failed.
+                && *line != "."
                 && !line.ends_with("FAILED")
                 && !line.starts_with("thread '")
         };

@@ -10,7 +10,8 @@ const SETTINGS: &str = ".config/delay.toml";
 fn an_accepted_risk_outlasts_edits_and_hides_no_other() {
     let project = package("accepted", "version = '1'", "mod guide; mod tests;");
     let explore = |words: &str| {
-        let fixed = "test --lib --test-threads 1 --samples 40 --budget 1h --deny risks";
+        let fixed =
+            "test --lib --test-threads 1 --samples 200 --max-delays 1 --without yields --budget 1h --deny risks";
         project.delay(&fixed.split(' ').chain(words.split_whitespace()).collect::<Vec<_>>())
     };
     project.write("src/guide.rs", GUIDE.split("```").nth(1).unwrap().split_once('\n').unwrap().1);
@@ -27,7 +28,11 @@ fn an_accepted_risk_outlasts_edits_and_hides_no_other() {
 
     project.write("src/tests.rs", &SOURCE.replace("  // later: ", "\n"));
     let outdated = "the accepted finding `slow-tasks: hang at BELL.notified().await` was not found";
-    explore("tests::").ends_with(100).says(&["it's new", "2 failed", outdated]).does_not_say("check(views)");
+    explore("tests::")
+        .ends_with(100)
+        .says(&["it's new", "2 failed", outdated])
+        .does_not_say("check(views)")
+        .does_not_say("test result");
     let trace = Project::trace("accepted", "accepted__tests__panics");
     project.delay(&["replay", trace.to_str().unwrap(), "--lib"]).ends_with(0).says(&["as recorded", "it's new"]);
     explore("tests:: --accept-risks").ends_with(0).says(&["now accepts 3 risks in 2 tests"]);
