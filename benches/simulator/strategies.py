@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Runs each strategy of the simulator alone on the failing programs of `cargo-delay/tests/unchanged`, and counts its schedules.
 
-Prints the number of the first failing schedule for each program, seed and strategy, and then the table of `docs/evaluation.md`.
+Prints the number of the first failing schedule for each program, seed and strategy, and then the counts for `docs/evaluation.md`.
+The test as written, the test on several threads, late tasks and forced yields share the schedules of a strategy by turns.
 """
 
 import argparse

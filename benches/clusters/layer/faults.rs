@@ -2,6 +2,13 @@
 //!
 //! Each run draws its own length, latencies, fault rates and fault durations, and leaves out some kinds of fault.
 //! Lengths and rates count operations (sends, receives, writes, syncs and spawns), so they suit any timer period.
+//!
+//! Every order of magnitude in a range is equally likely. The faults correspond to those of `delay` as follows:
+//! - A run gets only the kinds of fault that the program allows.
+//! - One partition at a time divides the nodes into two sides, and loses the messages that are sent across it.
+//! - Unless a program's time is ordered, `delay` may fire a timer at any moment. In its place, madsim gets pauses, late starts, and slow
+//!   messages and disks, which are never limited.
+//! - A limited fault is never spent on a message that is lost anyway, on a node that is down, or on a partition with an empty side.
 
 use madsim::{
     rand::{GlobalRng, Rng},

@@ -1,7 +1,19 @@
-//! Measures which search finds which bug of the examples, and writes the CSV files that `docs/evaluation.md` describes.
+//! Measures which search finds which bug of the examples, and writes the CSV files behind `docs/evaluation.md`.
 //!
 //! Source of the method: section 6 of Desai, Qadeer, Seshia, FSE 2015. Differs: every search is charged in the same unit too, steps, and for
 //! all that it executes; runs that miss count in the quartiles.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `ranking.csv` | how many bugs each search finds |
+//! | `costs.csv` | the cost of each bug for each search |
+//! | `claims.csv` | the bugs for which the paper's claims fail |
+//! | `depths.csv` | the bugs that need many steps or delays |
+//! | `hybrid.csv` | `ses+ss` beside its two halves |
+//! | `protocols.csv`, `compositions.csv` | the largest configurations whose states were all visited |
+//! | `inputs.csv` | the searches for symbolic inputs |
+//! | `lines.csv` | the size of each protocol |
+//! | `scoreboard.csv` | the scoreboard's result for each program |
 
 mod bugs;
 mod cell;

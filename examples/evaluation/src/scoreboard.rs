@@ -3,6 +3,13 @@
 //! Invariants: every search has the same budget and runs with every seed; a bug that is found after the budget is a miss.
 //!
 //! The default search keeps a strategy only if a bug or a claim is lost without it. `docs/evaluation.md` has that table.
+//!
+//! | `--search` | what it runs |
+//! |---|---|
+//! | `only NAME`, `without NAME` | One strategy of the default search alone, or the search without one strategy or stage. |
+//! | `correct`, `correct NAME` | The default search, or another, on the fixed programs. A failure is an error. |
+//! | `ses rtc 3` | `explorer = "rtc", mode = "ses", max_delays = 3`. A failure beyond the bound counts as found. |
+//! | `sometimes` | The default search with the `sometimes!` lines of `cluster/zookeeper`, on which that guidance was tuned. |
 
 use crate::{
     Options, Part,
