@@ -103,8 +103,8 @@ fn functions(code: &str) -> Vec<(String, usize)> {
 #[test]
 fn what_the_maps_name_exists() {
     let mut problems = Vec::new();
-    let maps = ["ARCHITECTURE.md", "CONTRIBUTING.md", "README.md"].map(str::to_owned);
-    for map in maps.into_iter().chain(pages("docs/design")) {
+    let maps = ["ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "cargo-delay/src/build/toolchain.rs"];
+    for map in maps.map(str::to_owned).into_iter().chain(pages("docs/design")) {
         let text = read(&map);
         let names = text.split('`').skip(1).step_by(2).filter(|name| is_path(name));
         let lost = names.filter(|name| {

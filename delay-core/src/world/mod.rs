@@ -2,7 +2,11 @@
 //!
 //! A task changes it through one door, [`World::apply`], and the search through [`World::grant`]. Each kind of object has one rule. A
 //! rule keeps its state in cells, and a cell reports each use of it. Races, dependence, the ends of steps and who is woken all follow
-//! from those reports.
+//! from those reports. Undo, the read set and the dirty fingerprint follow from the door's lending of the object to its rule. The op and
+//! its answer make the journal that learned execution applies again.
+//!
+//! Some things are declared by hand: the `Class` of the point before an op, which traces count; how an op waits; the fingerprint of a
+//! rule that holds tasks or handles; and the guess that an op is a mover, which the reports check.
 //!
 //! | module | job |
 //! |---|---|

@@ -8,6 +8,14 @@
 //! | `check NAME` | A check begins. The probe stops if the check fails. |
 //! | `expect ADDRESS BYTES WRITES` | The engine has to see an access to this object, and at least this many writes. |
 //! | `done` | All checks have run. |
+//!
+//! | the probe checks | the model | the simulator |
+//! |---|---|---|
+//! | each atomic operation of 8 to 64 bits, on integers, `bool` and pointers; `Mutex`, `RwLock` and `Once` | reaches its hook, in unoptimised and in optimised code | is a step with a known caller, in unoptimised code, after the profile's optimiser, and after ours |
+//! | contended locks, `Condvar`, parking, sleeps and `Instant` | call the functions of libc that the engine replaces | work in virtual time, as does `SystemTime` |
+//! | threads | `yield_now` reaches the engine | spawning, joining and thread-locals work |
+//!
+//! Stable std has no atomics of 128 bits, so the probe has none.
 
 use crate::{
     build::{

@@ -5,6 +5,9 @@
 //! and the metadata of each direct dependency, which includes a hash of every indirect one. Only the build's directory is left out.
 //!
 //! Apart from the solver, other people's crates are not cached, because their macros can read inputs that rustc does not report.
+//!
+//! To keep the target directory's path out of the libraries, the generated sources of a dependency from a registry or from git appear as
+//! `/OUT_DIR/PACKAGE`.
 
 use crate::build::{
     cache::Entry,
