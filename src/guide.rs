@@ -37,7 +37,6 @@ page!(running_in_ci, "../docs/guide/running-in-ci.md");
 page!(explorers_and_searches, "../docs/guide/explorers-and-searches.md");
 page!(state_caching, "../docs/guide/state-caching.md");
 page!(long_searches, "../docs/guide/long-searches.md");
-page!(custom_explorers, "../docs/guide/custom-explorers.md");
 #[cfg(any(feature = "tcp", not(doctest)))]
 page!(deploy, "../docs/guide/deploy.md");
 page!(observe, "../docs/guide/observe.md");
@@ -54,6 +53,9 @@ page!(limits, "../docs/limits.md");
 
 /// See [Moving a crate](from_tokio#moving-a-crate).
 pub mod migrations {}
+
+/// See [Explorers](explorers_and_searches#explorers).
+pub mod custom_explorers {}
 
 /// See [Results and messages](results).
 pub mod messages {}

@@ -72,6 +72,11 @@ pub use delay_macros::{delay_test, observer, test};
 
 /// Writing an explorer of your own.
 ///
+/// Implement `Explorer`, and write `#[delay_test(explorer = MyExplorer::default())]` or call `Checker::check_with`. The search
+/// clones and hashes your explorer, so the explorer must contain everything that decides the order, including any random generator.
+/// Test it with `check_soundness`, which checks that repeated delays lead to every task that can run. If they do not, the search
+/// misses executions.
+///
 /// By default, the search prefers running a task to injecting a fault. While your `Explorer::environment` returns
 /// `Some(Process::FAULTS)`, it injects faults first, and nodes crash in the order of their names.
 /// `examples/tests/protocols/crash_neighbours.rs` uses this to crash two servers as soon as a replication protocol has

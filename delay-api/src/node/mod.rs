@@ -5,6 +5,10 @@
 //!
 //! Outside a controlled execution a node is a part of the operating system's process: its tasks run on tokio, and a crash, which only the
 //! program itself can cause, aborts them all. Nothing that was written to a store is lost by that.
+//!
+//! Let a node bind its endpoints before it does anything else. A message that is sent after a restart but before the bind arrives in a
+//! test, and is lost in production. If a node crashes before its first bind, the reverse happens: production delivers the messages sent so
+//! far, while the test loses them, and clients see their connections break at the next bind.
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/node.rs")]
 mod controlled;

@@ -205,6 +205,9 @@ impl Checker {
     /// Most bytes for what was visited, by default half of the test's memory. The rest of a search may take four times that. A search
     /// that has used them up stops and says so, or goes over to sampling.
     ///
+    /// The rest gets at least 64 MiB, and at most half of the test's memory. Setting this size raises the default limit of the test to
+    /// eight times the size, and that of the process to twice the size.
+    ///
     /// # Panics
     /// If 0.
     #[must_use]
@@ -261,7 +264,8 @@ impl Checker {
     /// the others by the number of the sample.
     ///
     /// If the program never ends and has no `checkpoint`, the default search and `ses` divide their samples and their sweep of single
-    /// faults instead. Each shard then runs the whole baseline.
+    /// faults instead. Each shard then runs the whole baseline. The merged result makes no claim about single faults if the shards have
+    /// swept different default schedules, as when only some of them discover a race, or that the program reads the clock.
     ///
     /// Shards that divide the frontier have these limits:
     ///

@@ -2,6 +2,7 @@
 
 mod cargo_config;
 mod exports;
+mod guide;
 mod interrupts;
 mod list;
 #[cfg(delay_portable)]

@@ -8,6 +8,10 @@
 //! agree, because a replay has no graph. Walks that check the body also inject faults, because the body may be waiting
 //! for a crash.
 //!
+//! Some walks fire timers early, and a needless timeout can repair a hang. So the walks keep timers in order, apart from a small lag, if
+//! the program reads the clock, the default schedule reaches the goal, and the longest wait runs out twelve times within `max_steps`.
+//! Two periodic tasks that block each other until one is late by more than half a pause then count as a hang too.
+//!
 //! Source: Killian, Anderson, Jhala, Vahdat, "Life, death, and the critical transition" (MaceMC), NSDI'07.
 
 use super::timing::Timing;

@@ -9,6 +9,8 @@
 //!
 //! Timers fire in the order of their real deadlines. Once a timer has lost its deadline, the sweep starts again with the time of day in
 //! the state. The other strategies go on without it, because they try other orders of timers anyway, and their states then repeat.
+//! Apart from the incidents of a cluster, they start the period of an interval again whenever another branch of its `select!` wins,
+//! unless the program reads the clock or time is ordered.
 //!
 //! Shards divide the steps by their virtual times. The numbers of steps would not do, because each shard learns of further steps at its
 //! own pace. A shard skips a fault only after a trial of its own, so several shards may run the same state.
