@@ -1,7 +1,4 @@
 //! Tells an execution in terms of the user's code, for reports, traces and `replay --step`.
-//!
-//! A report ranks the lines by their causal link to the failure, compares them with those of a passing execution, and leaves out the
-//! rows of the highest ranks until it fits.
 
 mod calls;
 mod causes;
