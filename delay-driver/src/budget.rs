@@ -40,7 +40,7 @@ pub struct Budget {
     pub run_share: Duration,
     /// The time that an earlier first pass has taken.
     pub spent: Duration,
-    /// The time for races of requests, which comes on top of the default budget.
+    /// The time for races of requests and at the sizes of a list, which comes on top of the default budget.
     pub extra: Duration,
     /// The run gives every test a short first pass. A test with more to do may then ask for another turn.
     pub is_first_pass: bool,

@@ -1,6 +1,9 @@
 //! What the simulator reports of one schedule, and whether that is a pass or a failure.
 
-use crate::{mismatch::Mismatch, outcome::observed::Observations};
+use crate::{
+    mismatch::{Mismatch, Severity},
+    outcome::observed::Observations,
+};
 use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable, Source},
@@ -156,6 +159,10 @@ impl Execution {
         if let Outcome::Failed(failure) = self.outcome { Some(failure) } else { None }
     }
 
+    pub(crate) fn severity(&self) -> Option<Severity> {
+        self.mismatch.as_ref().map(|mismatch| mismatch.severity())
+    }
+
     /// The code addresses of the first few panics.
     pub fn panics(&self) -> Vec<u32> {
         self.facts.get(&Fact::Panic).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0
@@ -169,6 +176,7 @@ impl Execution {
         let goes_on = |line: &&str| {
             !line.is_empty()
                 && !line.starts_with("note: run with")
+                && *line != "stack backtrace:"
                 && !line.ends_with("FAILED")
                 && !line.starts_with("thread '")
         };
@@ -195,7 +203,9 @@ impl Execution {
     pub(crate) fn ends_like(&self, other: &Self, expected_panics: &[u32]) -> bool {
         let first_panic = |execution: &Self| execution.first_panic(expected_panics);
         // After a race, the test's own assertions may fail too.
-        self.outcome == other.outcome && (self.mismatch.is_some() || first_panic(self) == first_panic(other))
+        self.outcome == other.outcome
+            && self.severity() == other.severity()
+            && (self.mismatch.is_some() || first_panic(self) == first_panic(other))
     }
 
     /// The `requested` schedule, with the incident or the deviations of a sweep that took place.

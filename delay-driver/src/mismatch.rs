@@ -1,6 +1,9 @@
 //! What a report shows of a race whose outcome no serial order gives.
 
-use delay_sim::scenario::Scenario;
+use delay_sim::scenario::{PANICS, Scenario};
+
+/// Stands for the result of a call that is blocked.
+pub(crate) const DOES_NOT_RETURN: &str = "(does not return)";
 
 /// An outcome that no serial order gives.
 #[derive(Clone, Debug)]
@@ -21,4 +24,40 @@ pub struct Row {
     pub raced: String,
     pub serial: String,
     pub differs: bool,
+}
+
+/// How likely a mismatch is to be a bug. The most likely comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Severity {
+    HangOrPanic,
+    WrongResult,
+    /// An operation whose name begins with `try_` has failed, which most of them may do under contention.
+    FailedAttempt,
+}
+
+impl Mismatch {
+    /// The racing calls whose results differ.
+    pub fn wrong_racing_rows(&self) -> impl Iterator<Item = &Row> {
+        self.rows[self.scenario.racing_slots()].iter().filter(|row| row.differs)
+    }
+
+    pub fn severity(&self) -> Severity {
+        if self.rows.iter().any(|row| row.differs && (row.raced == DOES_NOT_RETURN || row.raced.starts_with(PANICS))) {
+            Severity::HangOrPanic
+        } else if self.wrong_racing_rows().any(|row| row.name.starts_with("try_") && is_failure(&row.raced)) {
+            Severity::FailedAttempt
+        } else {
+            Severity::WrongResult
+        }
+    }
+}
+
+/// The name of a `call` without its arguments.
+pub fn operation_of(call: &str) -> &str {
+    call.split_once('(').map_or(call, |(operation, _)| operation)
+}
+
+/// Whether this is a `result` that `#[may_fail]` allows.
+pub fn is_failure(result: &str) -> bool {
+    matches!(result, "None" | "false") || result.starts_with("Err(")
 }

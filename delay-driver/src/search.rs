@@ -118,12 +118,13 @@ pub(crate) fn find_failure<R: Runner>(
     Ok(searched)
 }
 
-/// Looks for a failure until the bound of `budget` is complete, or until it has its baseline and this many `schedules`.
+/// Looks for a failure that `counts` until the bound of `budget` is complete, or until it has its baseline and this many `schedules`.
 pub(crate) fn find_bounded_failure<R: Runner>(
     driver: &mut Driver<R>,
     settings: Settings,
     budget: &Budget,
     schedules: u64,
+    counts: impl Fn(&Execution) -> bool,
 ) -> io::Result<Searched> {
     let stops = |driver: &Driver<R>, it: &Searched| {
         let coverage = it.sampler.coverage();
@@ -132,7 +133,10 @@ pub(crate) fn find_bounded_failure<R: Runner>(
         is_complete || it.schedules() >= schedules && coverage.has_baseline() || driver.baseline_time_left().is_zero()
     };
     let mut searched = Searched::for_failure(settings, budget);
-    search(driver, &mut searched, Duration::MAX, Overtime::ForBaseline, Driver::is_new_failure, stops)?;
+    let is_wanted = |driver: &mut Driver<R>, schedule: &Schedule, execution: &Execution| {
+        Ok(counts(execution) && driver.is_new_failure(schedule, execution)?)
+    };
+    search(driver, &mut searched, Duration::MAX, Overtime::ForBaseline, is_wanted, stops)?;
     Ok(searched)
 }
 

@@ -2,9 +2,12 @@
 //!
 //! Two failures are the same if they are of one kind, and have one first panic with the same words. Numbers and paths in the
 //! message do not count. An `unwrap` reports all errors of a library at one line, so the library's last call on a file counts too.
-//! Two hangs are the same if their tasks wait at the same lines, and two generated races if they have the same calls.
+//! Two hangs are the same if their tasks wait at the same lines, and two generated races if they have the same operations and severity.
 
-use crate::execution::{Execution, Failure};
+use crate::{
+    execution::{Execution, Failure},
+    mismatch::{Severity, operation_of},
+};
 use delay_sim::wire::{Event, FILES, Kind, MAIN};
 use std::collections::BTreeSet;
 
@@ -12,6 +15,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Signature {
     failure: Option<Failure>,
+    severity: Option<Severity>,
     words: BTreeSet<String>,
     /// Addresses of code.
     places: BTreeSet<u32>,
@@ -24,7 +28,8 @@ impl Signature {
         let panic = events.iter().position(|it| it.kind == Kind::Panic && !expected.contains(&it.site.caller));
         let (words, places) = match (&execution.mismatch, panic) {
             (Some(race), _) => {
-                (race.rows[race.scenario.racing_slots()].iter().map(|row| row.name.clone()).collect(), BTreeSet::new())
+                let racing = race.rows[race.scenario.racing_slots()].iter();
+                (racing.map(|row| operation_of(&row.name).to_owned()).collect(), BTreeSet::new())
             }
             (None, Some(at)) => {
                 let places = last_file_call(execution, at).iter().copied().chain([events[at].site.caller]);
@@ -39,7 +44,7 @@ impl Signature {
             (None, None) => (words(&execution.returned_error().unwrap_or_default()), BTreeSet::new()),
         };
         // A task's panic is one failure, whether or not the test joins that task.
-        Self { failure: failure.filter(|_| panic.is_none()), words, places }
+        Self { failure: failure.filter(|_| panic.is_none()), severity: execution.severity(), words, places }
     }
 }
 

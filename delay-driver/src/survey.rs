@@ -14,7 +14,11 @@ use crate::{
 };
 use delay_formats::protocol::Pairs;
 use delay_sim::wire::{Explorer, Fact, Limits, Schedule, Settings, Switch};
-use std::{collections::BTreeSet, io, rc::Rc};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    io,
+    rc::Rc,
+};
 
 /// A task's panic counts as intended if this many schedules without delays have it too.
 const INTENDED_PANIC_SEEDS: u64 = 8;
@@ -64,6 +68,8 @@ pub(crate) struct Races {
     pub(crate) lines: Vec<String>,
     /// The reasons why the baseline is incomplete.
     pub(crate) doubts: Vec<String>,
+    /// For each list that has been searched: the failing schedules that are still to be reported, with their origins.
+    pub(crate) unreported: BTreeMap<u32, VecDeque<(Schedule, Rc<Execution>, String)>>,
 }
 
 impl Races {
@@ -102,6 +108,8 @@ pub struct Survey {
     pub pairs: Option<Pairs>,
     /// The pairs of routes that are not to be raced.
     pub accepted_races: Vec<String>,
+    /// The exploration will go on after a failure.
+    pub wants_all_findings: bool,
     /// The test has had its first pass, and asks for another turn after those of the other tests.
     pub is_postponed: bool,
     /// The default schedule sleeps for too long to be run beside its server's clock.
@@ -125,6 +133,7 @@ impl Survey {
             races: Races::default(),
             pairs: None,
             accepted_races: Vec::new(),
+            wants_all_findings: false,
             is_postponed: false,
             sleeps_too_long: false,
         };

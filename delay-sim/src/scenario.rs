@@ -28,6 +28,12 @@ pub const PANICS: &str = "panics: ";
 /// The same for an observation whose panic fails the test, whatever the serial orders do.
 pub const FAILS: &str = "fails: ";
 
+/// Begins the result of a call that may fail while another call runs.
+pub const MAY_FAIL: &str = "may fail: ";
+
+/// Begins the event that says which racing call comes next.
+pub const BEGINS: &str = "begins ";
+
 /// Any text, in a form without tabs or line breaks.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
 pub struct Text(pub String);
@@ -90,7 +96,7 @@ named! {
         Unhandled = "unhandled",
         /// A writing request that has had no response, or that is interactive.
         Unraced = "unraced",
-        /// This is no call, but holds the statements before a list, with a zero byte between them.
+        /// This is no call, but holds the statements before a list, with a zero byte between them. Its name is the list's `file:line`.
         SetUp = "set-up",
         /// The same in an async test.
         AsyncSetUp = "async-set-up",
@@ -136,6 +142,7 @@ record! {
         form: Form,
         role: Role,
         /// In [`Form::Functions`], the number of its caller; or 0 for an observation.
+        /// In [`Form::Operations`], the position of its argument in a large range, from 1; or 0 without such a range.
         caller: usize,
         /// Of a request, its method and its [`route`].
         name: Text,

@@ -33,14 +33,14 @@ pub use layer::{RaceBody, RaceLayer, RaceService};
 #[cfg(feature = "tower")]
 pub use oneshot::ServiceExt;
 pub use operations::Operations;
-pub use race::{Callers, Calls, IntoCalls, Race, blocking, cancellable, in_turn, race};
+pub use race::{Callers, Calls, IntoCalls, Race, blocking, cancellable, in_turn, may_fail, race};
 pub use scenario::block_on;
 
 /// For this package's macros, and for `delay-tokio`.
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
-        operations::{Binding, Operation, operations, run_list},
+        operations::{Argument, Operation, operations, run_list},
         simulator::call,
     };
 

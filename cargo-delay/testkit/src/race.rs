@@ -2,7 +2,7 @@
 
 use crate::{
     scenario::{self, Catalog, Pending, block_on},
-    simulator::{delay_sim_add_call, delay_sim_begin_race},
+    simulator::{delay_sim_add_call, delay_sim_begin_race, delay_sim_set_open_call},
 };
 use std::{
     fmt::{self, Debug},
@@ -11,6 +11,9 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
+/// Begins the result of a call that may fail under contention, and the code of such an operation.
+pub(crate) const MAY_FAIL: &str = "may fail: ";
+
 type Begin<'a> = Box<dyn FnOnce() -> Pending<'a> + Send + 'a>;
 
 struct Call<'a> {
@@ -18,6 +21,7 @@ struct Call<'a> {
     begin: Mutex<Option<Begin<'a>>>,
     is_blocking: bool,
     is_cancellable: bool,
+    may_fail: bool,
 }
 
 /// The calls that one caller of a [`race`] makes, one after another.
@@ -52,7 +56,7 @@ mod kind {
 impl<'a, F: FnOnce() -> A + Send + 'a, A: Future<Output: Debug>> IntoCalls<'a, kind::AsyncClosure> for F {
     fn into_calls(self) -> Calls<'a> {
         let begin: Begin<'a> = Box::new(|| Box::pin(async { format!("{:?}", self().await).into_bytes() }));
-        Calls(vec![Call { begin: Mutex::new(Some(begin)), is_blocking: false, is_cancellable: false }])
+        Calls(vec![Call { begin: Mutex::new(Some(begin)), is_blocking: false, is_cancellable: false, may_fail: false }])
     }
 }
 
@@ -106,6 +110,11 @@ pub fn blocking<'a, Kind>(call: impl IntoCalls<'a, Kind>) -> Calls<'a> {
 /// A future that may be dropped wherever it waits. The call then has to have happened wholly or not at all.
 pub fn cancellable<'a, Kind>(call: impl IntoCalls<'a, Kind>) -> Calls<'a> {
     Calls(call.into_calls().0.into_iter().map(|call| Call { is_cancellable: true, ..call }).collect())
+}
+
+/// A call that may return `None`, `false` or an `Err` while another call runs, as `try_lock` does. It then has to have had no effect.
+pub fn may_fail<'a, Kind>(call: impl IntoCalls<'a, Kind>) -> Calls<'a> {
+    Calls(call.into_calls().0.into_iter().map(|call| Call { may_fail: true, ..call }).collect())
 }
 
 /// Runs the `callers` at the same time, and fails the test if no serial order of their calls gives the same outcome.
@@ -169,15 +178,23 @@ impl<'a> Race<'a> {
 
     async fn run_serially(&self) {
         for call in (0..self.0.len()).filter(|call| !self.0[*call].1.is_blocking) {
+            let name = if self.0[call].0 == 0 { String::new() } else { format!("call {}", call + 1) };
+            delay_sim_set_open_call((&name).into());
             self.begin(call).await;
         }
+        delay_sim_set_open_call("".into());
     }
 }
 
 impl Catalog for Race<'_> {
     fn begin(&self, call: usize) -> Pending<'_> {
         let begin = mem::take(&mut *self.0[call].1.begin.lock().unwrap_or_else(PoisonError::into_inner));
-        begin.expect("a scenario of a race has each call once")()
+        let pending = begin.expect("a scenario of a race has each call once")();
+        if self.0[call].1.may_fail {
+            Box::pin(async { [MAY_FAIL.as_bytes(), &pending.await].concat() })
+        } else {
+            pending
+        }
     }
 
     fn is_cancellable(&self, call: usize) -> bool {

@@ -37,6 +37,9 @@ macro_rules! exported {
 exported! {
     fn delay_sim_control(request: Slice<'_>, text: Slice<'_>) -> bool;
     fn delay_sim_add_call(role: Slice<'_>, caller: usize, name: Slice<'_>, code: Slice<'_>) -> ();
+    fn delay_sim_has_scenario() -> bool;
+    fn delay_sim_skip_calls(first: usize, end: usize) -> usize;
+    fn delay_sim_set_open_call(name: Slice<'_>) -> ();
     fn delay_sim_begin_race(form: Slice<'_>) -> usize;
     fn delay_sim_runtime_context() -> Option<fn() -> Option<RuntimeContext>>;
     fn delay_sim_will_spawn(caller: usize) -> ();

@@ -1,11 +1,11 @@
 //! Sequential tests whose races only `race` and `operations!` show. Each `racy_*` test has a finding, and no `sound_*` test has one.
 
-use delay_testkit::{blocking, cancellable, in_turn, operations, race};
+use delay_testkit::{blocking, cancellable, in_turn, may_fail, operations, race};
 use std::{
     collections::{HashMap, VecDeque},
     hash::{BuildHasher, RandomState},
     sync::{
-        Condvar, Mutex,
+        Arc, Condvar, Mutex,
         atomic::{AtomicU32, Ordering::SeqCst},
         mpsc,
     },
@@ -246,4 +246,137 @@ async fn racy_cancelled_receive() {
         all() => (inbox.lock().unwrap().clone(), received.lock().unwrap().clone()),
     }
     .await;
+}
+
+/// A map that doubles its room. It copies a large table without its lock, which loses what others change meanwhile.
+pub struct Table<V> {
+    slots: Mutex<Arc<Mutex<Vec<Option<V>>>>>,
+    locked_copy_max: usize,
+}
+
+impl<V: Copy> Table<V> {
+    pub fn new(locked_copy_max: usize) -> Self {
+        Self { slots: Mutex::new(Arc::new(Mutex::new(vec![None; 83]))), locked_copy_max }
+    }
+
+    pub fn insert(&self, key: usize, value: V) -> Option<V> {
+        let mut current = self.slots.lock().unwrap();
+        if key >= current.lock().unwrap().len() {
+            let old = current.lock().unwrap().clone();
+            let guard = (old.len() <= self.locked_copy_max).then_some(current);
+            let larger = Arc::new(Mutex::new([old, vec![None; key]].concat()));
+            current = guard.unwrap_or_else(|| self.slots.lock().unwrap());
+            *current = larger;
+        }
+        let mut slots = current.lock().unwrap();
+        slots[key].replace(value)
+    }
+
+    pub fn get(&self, key: usize) -> Option<V> {
+        *self.slots.lock().unwrap().lock().unwrap().get(key)?
+    }
+}
+
+#[test]
+fn racy_resize() {
+    let locked_copy_max = 200;
+    operations! {
+        set_up {
+            let table = Table::new(locked_copy_max);
+        }
+        insert(key in 0..500) => table.insert(key, 'a'),
+        get(key in 0..500) => table.get(key),
+    }
+    .check();
+}
+
+#[test]
+fn sound_resize() {
+    operations! {
+        set_up {
+            let table = Table::new(usize::MAX);
+        }
+        insert(key in 0..170) => table.insert(key, 'a'),
+    }
+    .check();
+}
+
+/// The list meets its harmless findings first. Its scenarios need the import, a type from `fill`, and futures that are not `Send`.
+#[test]
+fn racy_in_three_ways() {
+    use std::{future::ready, sync::Mutex as Lock};
+    operations! {
+        set_up {
+            let (a, b, count, items) = (Lock::new(1), Lock::new(2), Lock::new(0), Lock::new(Vec::new()));
+        }
+        try_add(term in [1, 2]) => Some(*b.try_lock().ok()? + term),
+        fill() => {
+            *count.lock().unwrap() += 1;
+            items.lock().unwrap().push('a');
+            *count.lock().unwrap() -= 1;
+        },
+        count() => *count.lock().unwrap(),
+        forth() => *a.lock().unwrap() + ready(*b.lock().unwrap()).await,
+        back() => *b.lock().unwrap() + *a.lock().unwrap(),
+    }
+    .check();
+}
+
+#[test]
+fn sound_attempts() {
+    operations! {
+        set_up {
+            let count = Mutex::new(0);
+        }
+        #[may_fail]
+        try_add() => count.try_lock().map(|mut it| *it += 1).is_ok(),
+        get() => *count.lock().unwrap(),
+    }
+    .check();
+}
+
+#[test]
+fn racy_attempt_with_an_effect() {
+    let (lock, count) = (Mutex::new(()), AtomicU32::new(0));
+    let attempt = || count.fetch_add(1, SeqCst) < 9 && lock.try_lock().is_ok();
+    race((may_fail(attempt), may_fail(attempt))).then(|| count.load(SeqCst)).check();
+}
+
+#[test]
+fn racy_double_panic() {
+    struct Audit<'a>(&'a AtomicU32);
+    impl Drop for Audit<'_> {
+        fn drop(&mut self) {
+            assert!(self.0.load(SeqCst) == 0, "the audit fails");
+        }
+    }
+    let seats = AtomicU32::new(1);
+    race((|| take_seat(&seats), || take_seat(&seats))).then(|| assert!(Audit(&seats).0.load(SeqCst) == 0, "oversold")).check();
+}
+
+/// Outside the simulator this panics, which spares the command its wait for a hang.
+#[test]
+#[ignore = "it fails under plain `cargo test`"]
+fn forgotten_attribute() {
+    assert!(delay_testkit::is_explored());
+    operations! {
+        set_up {
+            let queue = Queue::default();
+        }
+        pop() => queue.pop(true),
+        push(item in [1]) => queue.push(item),
+    }
+    .check();
+}
+
+#[test]
+fn forgotten_attribute_after_a_push() {
+    operations! {
+        set_up {
+            let queue = Queue::default();
+        }
+        push(item in [1]) => queue.push(item),
+        pop() => queue.pop(true),
+    }
+    .check();
 }

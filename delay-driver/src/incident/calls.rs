@@ -7,6 +7,9 @@ use std::collections::BTreeMap;
 /// The most ways to renumber the calls of one race.
 const NUMBERINGS_MAX: usize = 16;
 
+/// In a scenario with more different calls than this, a call without a saved name moves with the call before it.
+const FREE_CALLS_MAX: usize = 16;
+
 /// The scenarios of these `callables` that `saved` may have meant, the most alike first. `names` are those of its racing calls.
 pub(super) fn scenarios_like(saved: &Scenario, names: &[String], callables: &[Callable]) -> Vec<Scenario> {
     let mut races = Vec::from_iter(races::by_race(callables));
@@ -32,6 +35,7 @@ pub(super) fn scenarios_like(saved: &Scenario, names: &[String], callables: &[Ca
 fn renumbered(saved: &Scenario, names: &[String], calls: &[Callable]) -> Vec<Scenario> {
     let mut wanted: BTreeMap<usize, Option<&String>> = saved.slots().map(|(_, call)| (call, None)).collect();
     wanted.extend(saved.callers.iter().flatten().copied().zip(names.iter().map(Some)));
+    let is_long = wanted.len() > FREE_CALLS_MAX;
     let mut numberings = vec![(0, BTreeMap::<usize, usize>::new())];
     for (old, name) in wanted {
         let fits = |new: &usize| {
@@ -41,7 +45,9 @@ fn renumbered(saved: &Scenario, names: &[String], calls: &[Callable]) -> Vec<Sce
         };
         for (edits, numbering) in std::mem::take(&mut numberings) {
             let (first, expected) = numbering.last_key_value().map_or((0, old), |(from, to)| (to + 1, to + old - from));
-            for new in (first..calls.len()).filter(fits) {
+            // With large ranges, hundreds of calls have no saved name and would fit anywhere.
+            let reach = if name.is_none() && is_long { 0 } else { calls.len() };
+            for new in (first.max(expected.saturating_sub(reach))..calls.len().min(expected + reach + 1)).filter(fits) {
                 let mut longer = numbering.clone();
                 longer.insert(old, new);
                 numberings.push((edits + new.abs_diff(expected), longer));

@@ -5,10 +5,11 @@ use super::{
     operations::{Operation, has_error},
     values::Value,
 };
+use crate::mismatch::{DOES_NOT_RETURN, is_failure};
 use delay_formats::numbers::bytes;
 use delay_sim::{
     http::{BODY_BYTES_MAX, Message},
-    scenario::{Call, Scenario, Source, Status, route},
+    scenario::{Call, MAY_FAIL, Scenario, Source, Status, route},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -78,7 +79,7 @@ impl Observed {
         let unfinished = |head: &str| Self { head: head.to_owned(), ..Self::default() };
         let observed = match (call.status, call.source) {
             (Status::NotBegun, _) => unfinished("(not called)"),
-            (Status::Pending, _) => unfinished("(does not return)"),
+            (Status::Pending, _) => unfinished(DOES_NOT_RETURN),
             (Status::Cancelled, _) => unfinished("(cancelled)"),
             (Status::Returned, Source::Request | Source::Input) => Self::of_response(call),
             (Status::Returned, source) => {
@@ -86,6 +87,18 @@ impl Observed {
             }
         };
         Self { name: call.name.0.clone(), ..observed }
+    }
+
+    /// A function that may fail counts as refused if it has failed while another of `all` calls was running.
+    fn of_function(call: &Call, all: &[Call]) -> Self {
+        let Some(result) = call.result.0.strip_prefix(MAY_FAIL) else { return Self::of_call(call) };
+        let overlaps = |other: &Call| {
+            other.began != call.began
+                && other.began < call.ended
+                && (other.status == Status::Pending || other.ended > call.began)
+        };
+        let is_refusal = is_failure(result) && all.iter().any(overlaps);
+        Self { name: call.name.0.clone(), value: Value::of_text(result), is_refusal, ..Self::default() }
     }
 
     /// A request of the service counts if it writes, is not refused, and does not repeat one of the idempotency `keys`.
@@ -139,7 +152,7 @@ impl Observations {
         let (mut all, mut keys, mut failure, mut last_read) = (Self::default(), BTreeSet::new(), "", None);
         for (slot, call) in calls.iter().enumerate() {
             match call.source {
-                Source::Function => all.calls.push(Observed::of_call(call)),
+                Source::Function => all.calls.push(Observed::of_function(call, calls)),
                 Source::Request if slot < slots.len() => {
                     all.calls.push(Observed { origin: (slots[slot], 0), ..Observed::of_call(call) });
                 }

@@ -219,7 +219,8 @@ impl<R: Runner> Racer<'_, R> {
         let budget = self.driver.budget;
         if is_quick {
             let bounded = Budget { max_delays: Some(budget.max_delays.map_or(1, |delays| delays.min(1))), ..budget };
-            let searched = find_bounded_failure(self.driver, settings.clone(), &bounded, BOUNDED_SCHEDULES_MAX)?;
+            let searched =
+                find_bounded_failure(self.driver, settings.clone(), &bounded, BOUNDED_SCHEDULES_MAX, |_| true)?;
             self.survey.races.add(&searched, name);
             if searched.found.is_some() || budget.is_default() || self.driver.time_left().is_zero() {
                 return Ok(searched);

@@ -105,7 +105,9 @@ impl Strategy for Bounded {
         }
         self.schedules += 1;
         let complete = &mut shared.coverage.complete;
-        let was_followed = execution.passes() && execution.taken.len() == deviations.len();
+        // A search goes on after a mismatch that is known.
+        let was_followed =
+            (execution.passes() || execution.mismatch.is_some()) && execution.taken.len() == deviations.len();
         let Some(branches) = branches(execution).filter(|_| was_followed && self.known.len() < SCHEDULES_MAX) else {
             // No higher bound can be completed without the branches of this schedule.
             *complete = complete.or(was_followed.then_some(CompleteBound { delays: 0, schedules: 1 }));

@@ -6,7 +6,7 @@ use super::slice::Slice;
 use crate::{
     scenario::{Form, Role},
     turns::{Sim, callers::Caller},
-    wire::Rule,
+    wire::{Fact, Rule},
 };
 use std::ptr;
 
@@ -25,6 +25,24 @@ extern "C" fn delay_sim_add_call(role: Slice, caller: usize, name: Slice, source
             source.as_str().to_owned(),
         );
     });
+}
+
+/// Whether the execution needs only the names of the calls that its scenario makes.
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_has_scenario() -> bool {
+    in_simulation(|sim| sim.devices.race.scenario().is_some())
+}
+
+/// Passes over the calls from the index `first` on that the scenario does not make. Returns the next index, which is at most `end`.
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_skip_calls(first: usize, end: usize) -> usize {
+    in_simulation(|sim| sim.devices.race.skip_callables(first, end))
+}
+
+/// Sets [`Fact::OpenCall`].
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_set_open_call(name: Slice) {
+    in_simulation(|sim| sim.scheduler.facts.set(Fact::OpenCall, name.as_str().to_owned()));
 }
 
 /// Returns the number of racing callers, or 0 if the calls are to run as under `cargo test`.

@@ -161,6 +161,8 @@ named! {
         SkipsRealTime = "skips-real-time",
         /// The race of its [`Scenario`](crate::scenario::Scenario) has begun. With the first and the last step of the racing calls, and a space between them.
         Raced = "raced",
+        /// With the name of the call that has begun and not returned, where the calls of a race run one after another. Else the text is empty.
+        OpenCall = "open-call",
         /// With [`Addresses`](super::Addresses): for every few milliseconds of processor time, the running code of a dependency or 0.
         Samples = "samples",
     }

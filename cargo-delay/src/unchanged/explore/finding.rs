@@ -1,6 +1,7 @@
 //! Saves a failing schedule, and reports it.
 
 use super::{
+    attributes::suggest_attribute,
     pasted_test::test_to_paste,
     server::print_output,
     session::{Ended, Session},
@@ -164,8 +165,8 @@ impl Session<'_> {
         });
         let path = self.save(&found.schedule, &story, passing.as_ref(), suffix)?;
         let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, &found.execution));
-        let mut parts =
-            Vec::from_iter(self.driver.callables().and_then(|callables| test_to_paste(callables, &found.schedule)));
+        let test = self.driver.callables().and_then(|it| test_to_paste(it, &found.schedule, &self.job.root, suffix));
+        let mut parts: Vec<_> = suggest_attribute(&found.execution).into_iter().chain(test).collect();
         let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
         let is_repeated = found.risks.is_empty() && !self.reported.origins.is_empty();
         let advice = risks

@@ -3,6 +3,7 @@
 //! The crate `delay-driver` chooses the schedules. This module runs them in the test binary, and turns findings into reports and traces.
 
 mod attach;
+mod attributes;
 mod budget;
 mod connection;
 mod constants;

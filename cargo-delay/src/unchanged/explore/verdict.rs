@@ -41,6 +41,7 @@ impl Session<'_> {
             return self.measure_strategies(&survey, &names);
         }
         survey.accepted_races.clone_from(&self.job.policy.accepted_races);
+        survey.wants_all_findings = self.job.policy.wants_all_findings;
         if self.requests_optimisation(&survey.first)? {
             self.emitter.send(Event::Postponed);
             return Ok(

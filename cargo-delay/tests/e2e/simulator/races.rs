@@ -56,7 +56,19 @@ fn a_race_fails_with_an_outcome_that_no_serial_order_has() {
         ("receipts", &["number: 0", "masked: issued.tv_nsec, issued.tv_sec, token, took of call 1"]),
         ("cancelled_transfer", &["neither wholly nor not at all", "(0, 0)", "caller 1 has its call cancelled"]),
         ("wake_up", &["> caller 1  pop()    (does not return)  1", "delay_testkit::blocking(|| queue.pop(false))"]),
-        ("cancelled_receive", &["([], [])", "#[tokio::test]", "delay_testkit::cancellable(async"]),
+        (
+            "cancelled_receive",
+            &["([], [])", "#[tokio::test]", "delay_testkit::cancellable(async", "remove its `#[cancellable]`"],
+        ),
+        ("attempt_with_an_effect", &["no serial order of call 1 and call 2"]),
+        (
+            "double_panic",
+            &[
+                "panic in main: oversold",
+                "then: panic in main: the audit fails",
+                "then: the test aborts, because a destructor",
+            ],
+        ),
     ] {
         let test = format!("races::racy_{test}");
         explore(&project, "200", &format!("--exact {test}")).ends_with(100).says(texts).does_not_say("main was last");
@@ -74,7 +86,9 @@ fn correct_code_passes_and_the_result_says_what_was_masked() {
         "call 1 can panic, also in a serial order",
         "masked, because they differ between runs of one serial order: issued.tv_nsec",
         "the order of lists in observation 1",
-        "7 passed",
+        "2 sizes with a new path",
+        "raced where they take a new path: insert(83), insert(166)",
+        "9 passed",
     ]);
 }
 
@@ -83,13 +97,44 @@ fn a_failing_scenario_is_shrunk_and_printed_as_a_test_that_fails_too() {
     let project = project();
     let report = explore(&project, "2000", "racy_stack").ends_with(100).does_not_say("  then  ").stderr;
     assert_eq!(report.matches("  before    push(Some(7))").count(), 2, "{report}");
-    let test = report.split("this scenario as a test:\n").nth(1).unwrap().split("\n\n").next().unwrap();
-    project.write("tests/pasted.rs", &format!("#[path = \"../src/races.rs\"]\nmod races;\nuse races::Stack;\n{test}"));
+    let resize = explore(&project, "1", "racy_resize").ends_with(100).says(&[
+        "insert(332) and insert(333)",
+        "(328 more)",
+        "for nth in 0..=331",
+    ]);
+    let all = explore(&project, "1", "racy_in_three_ways --all-findings").ends_with(100);
+    let reports = [report, resize.stderr, all.stderr].concat();
+    let tests: Vec<_> =
+        reports.split("this scenario as a test:\n").skip(1).filter_map(|it| it.split("\n\n").next()).collect();
+    let imports = "#[path = \"../src/races.rs\"]\nmod races;\nuse races::{Stack, Table};\n";
+    project.write("tests/pasted.rs", &(imports.to_owned() + &tests.join("\n")));
     project
-        .delay(&["test", "--test", "pasted", "--samples", "200", "race_"])
+        .delay(&["test", "--test", "pasted", "--samples", "200", "--no-fail-fast", "race_"])
         .ends_with(100)
-        .says(&["index out of bounds"]);
+        .says(&["index out of bounds", "0 passed, 7 failed"]);
     fs::remove_file(project.path("tests/pasted.rs")).unwrap();
+}
+
+#[test]
+fn a_hang_comes_first_and_arguments_do_not_tell_findings_apart() {
+    let (project, hang) = (project(), "no serial order of forth() and back()");
+    explore(&project, "1", "racy_in_three_ways").ends_with(100).says(&[hang]).does_not_say("help: if");
+    let all =
+        explore(&project, "200", "racy_in_three_ways --all-findings").ends_with(100).says(&["5 distinct failures"]);
+    let texts = [
+        hang,
+        "if `count` is documented to be exact only",
+        "if `try_add` is documented to fail under contention, mark it `#[may_fail]`",
+    ];
+    assert!(texts.map(|text| all.stderr.find(text).expect(text)).is_sorted(), "{}", all.stderr);
+}
+
+#[test]
+fn an_operation_that_should_be_blocking_is_named() {
+    explore(&project(), "1", "forgotten_attribute --run-ignored all --no-fail-fast").ends_with(100).says(&[
+        "help: if `pop` may wait for another caller, mark it `#[blocking]`",
+        "`pop` does not return; should it be `#[blocking]`?",
+    ]);
 }
 
 #[test]

@@ -8,11 +8,11 @@ pub(crate) mod obstacles;
 pub(crate) mod traffic;
 
 use crate::{
-    scenario::{Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
+    scenario::{BEGINS, Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
     scheduler::{Scheduler, Wait},
     wire::{Effect, Fact, Kind, Reply, Settings, Site, Switch},
 };
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// A future that keeps waking itself is a spin loop. It can be cancelled only in its first rounds.
 const CANCELLATIONS_PER_SITE: u32 = 8;
@@ -43,6 +43,8 @@ struct Caller {
 #[derive(Default)]
 pub(crate) struct Race {
     scenario: Option<Scenario>,
+    /// The indices of the callables that the scenario uses.
+    used: BTreeSet<usize>,
     pub(crate) stage: Stage,
     /// See [`Switch::EarlyRequest`].
     has_early_request: bool,
@@ -69,6 +71,7 @@ impl Race {
     pub(super) fn new(settings: &Settings) -> Self {
         Self {
             scenario: settings.scenario.clone(),
+            used: settings.scenario.iter().flat_map(Scenario::slots).map(|(_, call)| call).collect(),
             has_early_request: settings.has(Switch::EarlyRequest),
             ..Self::default()
         }
@@ -100,6 +103,13 @@ impl Race {
         let (name, source, response) = (Text(name), Text(source), Text::default());
         let race = self.count + 1;
         self.callables.push(Callable { race, form: Form::Functions, role, caller, name, source, response });
+    }
+
+    /// Adds nameless callables from the index `first` on, up to `end` or to the next one that the scenario uses. Returns that index.
+    pub(crate) fn skip_callables(&mut self, first: usize, end: usize) -> usize {
+        let next = self.used.range(first..).next().map_or(end, |used| end.min(*used));
+        (first..next).for_each(|_| self.add_callable(Role::Call, 0, String::new(), String::new()));
+        next
     }
 
     /// The test's code has come to a race. Returns the number of racing callers, which is 0 unless the scenario is of this race.
@@ -182,7 +192,7 @@ impl Race {
         callers[caller].waits = Default::default();
         (callers[caller].running, calls[slot].status, calls[slot].began) = (Some(slot), Status::Pending, *rank);
         if *stage == Stage::Racing {
-            let text = format!("begins {}", calls[slot].name.0);
+            let text = format!("{BEGINS}{}", calls[slot].name.0);
             scheduler.note(Kind::Note, Site::default(), 0, text);
         }
         Some(self.slot(slot).1)

@@ -117,18 +117,27 @@ impl<'a> Calls<'a> {
 }
 
 /// Splits the frames `below` the user's code at the innermost frame of the crate that the user's code calls. Returns that crate's
-/// frames, and the frames inside them.
-fn split_at_library(below: &[Rc<Frame>]) -> (Vec<Rc<Frame>>, &[Rc<Frame>]) {
+/// frames, the frames inside them, and the called function.
+fn split_at_library(below: &[Rc<Frame>]) -> (Vec<Rc<Frame>>, &[Rc<Frame>], Option<&Frame>) {
     let crates = || below.iter().filter(|frame| frame.code == Code::Crate && frame.line.is_some());
     let executor = crates().next_back().filter(|frame| frame.symbol.ends_with(BLOCK_ON)).map(|frame| frame.package());
     let is_adapter = |frame: &Frame| {
         Some(frame.package()) == executor || crate_of(&frame.symbol).is_some_and(|name| ADAPTERS.contains(&name))
     };
     let called = crates().rfind(|frame| !is_adapter(frame)).or_else(|| crates().next_back());
-    let is_called = |frame: &Rc<Frame>| called.is_some_and(|called| called.package() == frame.package());
+    // A function that the macro of an adapter has written has its line in that adapter, but is named after the crate that it is part of.
+    let is_at_home = |frame: &&Rc<Frame>| {
+        let package = frame.package().and_then(|it| it.split('.').next()?.rsplit_once('-'));
+        package.is_some_and(|(name, _)| Some(&*name.replace('-', "_")) == called.and_then(|it| crate_of(&it.symbol)))
+    };
+    let names_one_crate =
+        called.is_some_and(|it| it.symbol.split_once(" as ").is_none_or(|(_, of_trait)| crate_of(of_trait).is_none()));
+    let home = crates().rfind(is_at_home).filter(|_| names_one_crate).or(called);
+    let is_called = |frame: &Rc<Frame>| home.is_some_and(|home| home.package() == frame.package());
     (
         crates().filter(|frame| is_called(frame)).cloned().collect(),
         &below[..below.iter().position(is_called).unwrap_or(0)],
+        called.map(AsRef::as_ref),
     )
 }
 
@@ -156,11 +165,14 @@ impl Call {
         let is_manager = manager.is_some();
         let (callee, name) =
             manager.or_else(|| called().find_map(describe)).unwrap_or((Callee::Resource, String::new()));
-        let (mut library, inner) = split_at_library(&frames[..below.len()]);
+        let (mut library, inner, outermost) = split_at_library(&frames[..below.len()]);
         // The outermost function of a dependency's own task says little about an operation.
-        let named = if own.is_empty() { library.first() } else { library.last().filter(|_| !name.ends_with("::drop")) };
-        let name =
-            named.filter(|_| callee == Callee::Dependency).and_then(|it| describe(it)).map_or(name, |(_, name)| name);
+        let named = if own.is_empty() {
+            library.first().map(AsRef::as_ref)
+        } else {
+            outermost.filter(|_| !name.ends_with("::drop"))
+        };
+        let name = named.filter(|_| callee == Callee::Dependency).and_then(describe).map_or(name, |(_, name)| name);
         if library.is_empty() {
             library.extend(own.first().and_then(|frame| frame.inlined()).map(Rc::new));
         }
@@ -265,6 +277,23 @@ fn with_crate(function: &str, name: String) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_function_from_the_macro_of_an_adapter_belongs_to_its_own_crate() {
+        let frames = [
+            ("event_listener::Listener::poll", "event-listener-5.4.2"),
+            ("<async_lock::RawRead as strategy::Strategy>::poll", "async-lock-3.5.0"),
+            ("<strategy::Wrapper<F> as core::future::Future>::poll", "strategy-0.5.4"),
+            ("<async_lock::Read<T> as core::future::Future>::poll", "strategy-0.5.4"),
+        ];
+        let frames = frames.map(|(symbol, package)| {
+            let (symbol, line) = (symbol.to_owned(), Some(format!("{package}/src/lib.rs:1")));
+            Rc::new(Frame { address: 0, code: Code::Crate, symbol, line, inlined_line: None, position: (0, 0) })
+        });
+        let (library, inner, called) = split_at_library(&frames);
+        assert!(library.iter().map(|it| it.package()).eq([Some("async-lock-3.5.0")]));
+        assert_eq!((inner.len(), &called.unwrap().symbol), (1, &frames[3].symbol));
+    }
 
     #[test]
     fn a_function_has_a_kind_and_a_name() {

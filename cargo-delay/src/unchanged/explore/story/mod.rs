@@ -105,6 +105,7 @@ impl<'a> Story<'a> {
             story.violation.splice(..0, story.panic_lines(cause));
         }
         story.saved_violation = story.violation_without_values();
+        story.explain_abort(usual);
         if let Some(names) = execution.facts.get(&Fact::ReadsVariables).filter(|_| execution.failure().is_some()) {
             story.violation.push(format!("{NEEDS_VARIABLES}{names}"));
             story.saved_violation.push(format!("{NEEDS_VARIABLES}{names}"));

@@ -2,7 +2,7 @@
 
 use delay_driver::{
     execution::{Execution, Failure},
-    mismatch::{Mismatch, Row},
+    mismatch::{Mismatch, Row, operation_of},
 };
 use delay_sim::{
     scenario::{CALLER, Call, REQUESTS, Status},
@@ -79,6 +79,15 @@ fn results(Row { raced, serial, .. }: &Row) -> [String; 2] {
     })
 }
 
+/// Whether a `slot` outside the race has two calls of the same operation on each side, none of which differs.
+fn is_within_series(Mismatch { scenario, rows, .. }: &Mismatch, slot: usize) -> bool {
+    let is_alike = |other: usize| {
+        !scenario.racing_slots().contains(&other)
+            && rows.get(other).is_some_and(|it| !it.differs && operation_of(&it.name) == operation_of(&rows[slot].name))
+    };
+    scenario.race != REQUESTS && slot >= 2 && (slot - 2..=slot + 2).all(is_alike)
+}
+
 /// The title, a table of the calls, and what was masked.
 pub(super) fn lines(mismatch @ Mismatch { scenario, rows, nearest, masked }: &Mismatch) -> Vec<String> {
     let callers: Vec<usize> = scenario.slots().map(|(caller, _)| caller).collect();
@@ -90,7 +99,15 @@ pub(super) fn lines(mismatch @ Mismatch { scenario, rows, nearest, masked }: &Mi
     };
     let race = if scenario.race > 1 { format!("race {}", scenario.race) } else { String::new() };
     let mut table = vec![(' ', [race, String::new(), "at the same time".to_owned(), serially])];
+    let mut left_out = 0;
     for (slot, row) in rows.iter().enumerate() {
+        if is_within_series(mismatch, slot) {
+            left_out += 1;
+            continue;
+        }
+        if let calls @ 1.. = std::mem::take(&mut left_out) {
+            table.push((' ', [String::new(), format!("({calls} more)"), String::new(), String::new()]));
+        }
         let who = match callers.get(slot) {
             Some(caller @ 1..) => format!("{CALLER}{caller}"),
             _ if slot < scenario.before.len() => "before".to_owned(),

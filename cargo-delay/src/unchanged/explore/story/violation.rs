@@ -3,10 +3,15 @@
 use super::{Story, outcome};
 use crate::unchanged::code_map;
 use delay_driver::execution::{Execution, Failure, Outcome};
-use delay_sim::wire::{Event, Fact};
+use delay_sim::wire::{Event, Fact, Kind};
 
 /// Begins the title of a panic. The name of its task follows.
 const PANIC_IN: &str = "panic in ";
+
+const SIGABRT: i32 = 6;
+
+/// The message with which Rust aborts after a panic during unwinding.
+const DOUBLE_PANIC: &str = "panic in a destructor during cleanup";
 
 impl Story<'_> {
     pub(super) fn panic_lines(&self, panic: &Event) -> Vec<String> {
@@ -37,6 +42,25 @@ impl Story<'_> {
                 format!("the test fails: {}", self.execution.returned_error().as_deref().unwrap_or("see its output"))
             }
         }]
+    }
+
+    /// Tells the panics that have led to an abort, apart from the `usual` ones. They may have come after the racing calls.
+    pub(super) fn explain_abort(&mut self, usual: &[u32]) {
+        let mut panics: Vec<&Event> = self.execution.events.iter().filter(|it| it.kind == Kind::Panic).collect();
+        if self.execution.failure() != Some(Failure::Signal(SIGABRT)) {
+            return;
+        }
+        let is_double = panics.pop_if(|last| self.panic(last).1.starts_with(DOUBLE_PANIC)).is_some();
+        panics.retain(|panic| is_double || !usual.contains(&panic.site.caller));
+        let mut parts: Vec<_> =
+            panics[panics.len().saturating_sub(3)..].iter().map(|it| self.panic_lines(it)).collect();
+        parts.push(if is_double {
+            vec!["the test aborts, because a destructor has panicked during another panic".to_owned()]
+        } else {
+            self.violation(None)
+        });
+        parts[1..].iter_mut().for_each(|lines| lines[0].insert_str(0, "then: "));
+        self.violation = parts.concat();
     }
 
     /// The violation with its first panic, but without any message of a test that has a server.
