@@ -356,7 +356,6 @@ fn racy_double_panic() {
 
 /// Outside the simulator this panics, which spares the command its wait for a hang.
 #[test]
-#[ignore = "it fails under plain `cargo test`"]
 fn forgotten_attribute() {
     assert!(delay_testkit::is_explored());
     operations! {

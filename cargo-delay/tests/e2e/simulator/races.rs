@@ -38,7 +38,7 @@ fn trace(test: &str) -> String {
 
 #[test]
 fn without_the_simulator_all_calls_are_serial() {
-    project().cargo_test(&[], &["--lib"]).ends_with(0);
+    project().cargo_test(&[], &["--lib", "--", "--skip", "forgotten_attribute"]).ends_with(0);
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn a_hang_comes_first_and_arguments_do_not_tell_findings_apart() {
 
 #[test]
 fn an_operation_that_should_be_blocking_is_named() {
-    explore(&project(), "1", "forgotten_attribute --run-ignored all --no-fail-fast").ends_with(100).says(&[
+    explore(&project(), "1", "forgotten_attribute --no-fail-fast").ends_with(100).says(&[
         "help: if `pop` may wait for another caller, mark it `#[blocking]`",
         "`pop` does not return; should it be `#[blocking]`?",
     ]);

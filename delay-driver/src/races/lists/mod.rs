@@ -7,81 +7,38 @@
 //!
 //! A wrong result may be harmless. So the pairs go on after one, and look for a failure of a higher [`Severity`].
 
+mod racer;
 mod ranges;
 mod shrinking;
 mod sizes;
 
-use super::searches::{BOUNDED_SCHEDULES_MAX, check_serial_order, default_schedule, settings_for};
+use super::searches::{check_serial_order, settings_for};
 use crate::{
-    budget::Budget,
     driver::{Driver, Runner},
-    execution::Execution,
     minimise::confirm,
     mismatch::{Severity, operation_of},
-    search::{Searched, find_bounded_failure},
     survey::{Stop, Survey},
 };
 use delay_formats::numbers::count;
-use delay_sim::{
-    scenario::{Callable, Role, Scenario, Status},
-    wire::{Schedule, mix},
-};
-use ranges::Series;
-use shrinking::smaller;
+use delay_sim::scenario::{Callable, Role, Scenario, Status};
+use racer::{Depth, Found, Racer, Reach, severity};
+use ranges::{observers, with_role};
 use sizes::Sizes;
 use std::{
     collections::{HashSet, VecDeque},
     io,
-    rc::Rc,
-    time::Duration,
 };
 
 /// The schedules that a default search runs after the baseline.
 const DEFAULT_SCHEDULES: u64 = 10_000;
 
-/// The most schedules of a random scenario, or of the single delays at a large size.
-const SAMPLED_SCHEDULES_MAX: u64 = 40;
-
 /// The most calls that lead to a state whose pairs are enumerated, and to one of a random scenario.
 const STATE_CALLS_MAX: usize = 3;
 const RANDOM_CALLS_BEFORE_MAX: usize = 5;
 
-/// A failing scenario is reported as it is after this much time for shrinking.
-const SHRINKING_TIME: Duration = Duration::from_secs(20);
-/// Once the budget is spent, each failure after the first gets only this much.
-const LATER_SHRINKING_TIME: Duration = Duration::from_secs(1);
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Depth {
-    EverySingleDelay,
-    FirstSingleDelays,
-    Samples,
-}
-
-/// How far the search of a scenario has got.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Reach {
-    Incomplete,
-    Baseline,
-    EverySingleDelay,
-}
-
-/// A failing schedule of a scenario.
-struct Found {
-    scenario: Scenario,
-    schedule: Schedule,
-    execution: Rc<Execution>,
-    /// How many scenarios had been searched.
-    after: u64,
-}
-
 struct Generator<'a, R> {
-    driver: &'a mut Driver<R>,
-    survey: &'a mut Survey,
-    calls: &'a [Callable],
-    series: Vec<Series>,
+    racer: Racer<'a, R>,
     sizes: Sizes,
-    found: Vec<Found>,
     /// The calls that may race from small states, and those among them that return in every state.
     racing: Vec<usize>,
     plain: Vec<usize>,
@@ -95,136 +52,29 @@ struct Generator<'a, R> {
     state: (Vec<usize>, usize),
     complete_states: u64,
     triples: usize,
-    scenarios: u64,
-    /// Some pair has had too many single delays to try them all.
-    has_cut_a_pair: bool,
 }
 
 impl<R: Runner> Generator<'_, R> {
     fn scenario(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Scenario {
-        let after = self.observers[self.scenarios as usize % self.observers.len()].clone();
-        Scenario { race: self.calls[0].race, before, callers, after, serial: None }
-    }
-
-    fn schedules(&self) -> u64 {
-        self.survey.races.schedules + self.driver.oracle.serial_schedules
-    }
-
-    fn has_baseline_time(&self) -> bool {
-        !self.driver.baseline_time_left().is_zero() && !self.driver.runner.is_interrupted()
-    }
-
-    /// Whether the one failure that the user wants has been found. Only a more severe one could take its place.
-    fn has_enough(&self) -> bool {
-        !self.found.is_empty() && !self.survey.wants_all_findings
-    }
-
-    /// The highest severity among the failures that make those of `scenario` old news. If the user wants all findings, those are the
-    /// failures whose operations all race in `scenario`, with any arguments.
-    fn known_severity(&self, scenario: &Scenario) -> Option<Severity> {
-        let operation = |call: &usize| operation_of(&self.calls[*call].name.0);
-        let times =
-            |it: &Scenario, call| it.callers.iter().flatten().filter(|it| operation(it) == operation(&call)).count();
-        let is_part =
-            |part: &Scenario| part.callers.iter().flatten().all(|it| times(part, *it) <= times(scenario, *it));
-        let known = self.found.iter().filter(|it| !self.survey.wants_all_findings || is_part(&it.scenario));
-        known.map(|it| severity(&it.execution)).min()
-    }
-
-    fn search(&mut self, scenario: &Scenario, depth: Depth, counts: impl Fn(Severity) -> bool) -> io::Result<Searched> {
-        let (delays, schedules) = match depth {
-            Depth::EverySingleDelay => (Some(1), BOUNDED_SCHEDULES_MAX),
-            Depth::FirstSingleDelays => (Some(1), SAMPLED_SCHEDULES_MAX),
-            Depth::Samples => (None, SAMPLED_SCHEDULES_MAX),
-        };
-        let max_delays = self.driver.budget.max_delays.into_iter().chain(delays).min();
-        let (settings, budget) =
-            (settings_for(self.survey, scenario.clone()), Budget { max_delays, ..self.driver.budget });
-        find_bounded_failure(self.driver, settings, &budget, schedules, |it| counts(severity(it)))
-    }
-
-    /// Searches a scenario, and keeps its new failures.
-    fn race(&mut self, scenario: &Scenario, depth: Depth) -> Result<Reach, Stop> {
-        self.scenarios += 1;
-        while let known = self.known_severity(scenario)
-            && known != Some(Severity::HangOrPanic)
-        {
-            let searched = self.search(scenario, depth, |it| known.is_none_or(|known| it < known))?;
-            self.survey.races.add(&searched, "its operations");
-            if let Some((schedule, execution)) = searched.found {
-                let smallest = self
-                    .shrink(Found { scenario: scenario.clone(), schedule, execution, after: self.scenarios }, depth)?;
-                self.found.push(smallest);
-                continue;
-            }
-            let coverage = searched.sampler.coverage();
-            if coverage.complete.is_some_and(|bound| bound.delays >= 1) {
-                return Ok(Reach::EverySingleDelay);
-            }
-            self.has_cut_a_pair |= scenario.racing_slots().len() == 2 && depth == Depth::EverySingleDelay;
-            return Ok(if coverage.has_baseline() && !coverage.allows_no_delay {
-                Reach::Baseline
-            } else {
-                Reach::Incomplete
-            });
-        }
-        // A scenario that is passed over has to count, or a search whose scenarios are all known would never end.
-        self.survey.races.schedules += 1;
-        Ok(Reach::EverySingleDelay)
-    }
-
-    /// Removes calls, and moves racing calls before the race, for as long as a search still finds a failure that is as severe.
-    fn shrink(&mut self, mut found: Found, depth: Depth) -> io::Result<Found> {
-        let time = if self.found.is_empty() {
-            SHRINKING_TIME
-        } else {
-            self.driver.time_left().clamp(LATER_SHRINKING_TIME, SHRINKING_TIME)
-        };
-        let (deadline, least) = (self.driver.runner.elapsed() + time, severity(&found.execution));
-        let mut candidates = smaller(&found.scenario, &found.execution);
-        while let Some(scenario) = candidates.pop_front()
-            && self.driver.runner.elapsed() < deadline
-            && !self.driver.runner.is_interrupted()
-        {
-            // The same delays mostly do, which saves a search.
-            let mut same = found.schedule.clone();
-            same.settings.scenario = Some(scenario.clone());
-            let execution = self.driver.run_to_end(&same)?;
-            let fails = severity(&execution) <= least && self.driver.is_new_failure(&same, &execution)?;
-            let mut failure = fails.then_some((same, execution));
-            for depth in [Depth::EverySingleDelay].into_iter().chain((depth == Depth::Samples).then_some(depth)) {
-                if failure.is_none() {
-                    failure = self.search(&scenario, depth, |it| it <= least)?.found;
-                }
-            }
-            if let Some((schedule, execution)) = failure {
-                candidates = smaller(&scenario, &execution);
-                found = Found { scenario, schedule, execution, ..found };
-            }
-        }
-        Ok(found)
-    }
-
-    /// Runs a scenario without racing calls.
-    fn run_in_turn(&mut self, before: Vec<usize>, after: Vec<usize>) -> io::Result<Rc<Execution>> {
-        let settings = settings_for(self.survey, Scenario { after, ..self.scenario(before, vec![Vec::new()]) });
-        self.driver.serial_run(&default_schedule(self.driver, &settings), &[])
+        let after = self.observers[self.racer.scenarios as usize % self.observers.len()].clone();
+        Scenario { after, ..self.racer.scenario(before, callers) }
     }
 
     /// The results of all observers after the calls `before`, unless some call does not return.
     fn observe(&mut self, before: &[usize]) -> io::Result<Option<Vec<String>>> {
         let mut results = Vec::new();
         for after in self.observers.clone() {
-            let serial = self.run_in_turn(before.to_vec(), after)?;
+            let serial = self.racer.run_in_turn(before.to_vec(), after)?;
             if let Some(stuck) = serial.calls.iter().find(|call| call.status != Status::Returned) {
                 if before.is_empty() {
                     let name = operation_of(&stuck.name.0);
-                    self.survey.races.doubt(format!("`{name}` does not return; should it be `#[blocking]`?"));
+                    self.racer.survey.races.doubt(format!("`{name}` does not return; should it be `#[blocking]`?"));
                 }
                 return Ok(None);
             }
             results.extend(
-                self.driver
+                self.racer
+                    .driver
                     .oracle
                     .masks
                     .apply(serial.observations.calls.iter().skip(before.len()))
@@ -274,15 +124,8 @@ impl<R: Runner> Generator<'_, R> {
         ))
     }
 
-    /// Draws numbers below a limit, which differ for each scenario.
-    fn draws(&self) -> impl FnMut(usize) -> usize + use<R> {
-        let seed = mix(self.driver.budget.seed, self.scenarios);
-        let mut draws = (0..).map(move |nth| mix(seed, nth));
-        move |limit| draws.next().unwrap_or_default() as usize % limit.max(1)
-    }
-
     fn random_scenario(&self) -> Scenario {
-        let mut below = self.draws();
+        let mut below = self.racer.draws();
         let before = (0..below(RANDOM_CALLS_BEFORE_MAX + 1)).filter_map(|_| self.plain.get(below(self.plain.len())));
         let before = before.copied().collect();
         let shape = [&[1, 1][..], &[1, 1, 1], &[2, 1], &[2, 2], &[2, 1, 1]][below(5)];
@@ -296,80 +139,65 @@ impl<R: Runner> Generator<'_, R> {
     fn race_baseline(&mut self) -> Result<bool, Stop> {
         let mut is_complete = true;
         while let Some(scenario) = self.next_pair(0)? {
-            if !self.has_baseline_time() {
+            if !self.racer.has_baseline_time() {
                 return Ok(false);
             }
-            is_complete &= self.race(&scenario, Depth::EverySingleDelay)? >= Reach::Baseline;
+            is_complete &= self.racer.race(&scenario, Depth::EverySingleDelay)? >= Reach::Baseline;
         }
-        Ok(is_complete && (self.has_enough() || self.race_baseline_sizes()?))
+        Ok(is_complete && (self.racer.has_enough() || self.sizes.race_baseline_sizes(&mut self.racer)?))
     }
 
     /// Goes on after the baseline, for one of so many `parts` of the time that is left.
     fn race_larger_scenarios(&mut self, parts: u32) -> Result<(), Stop> {
-        let budget = self.driver.budget;
+        let budget = self.racer.driver.budget;
         let allowed = budget.samples.unwrap_or(if budget.is_default() { DEFAULT_SCHEDULES } else { u64::MAX });
-        let last_schedule = self.schedules().saturating_add(allowed);
-        let end = self.driver.runner.elapsed().saturating_add(self.driver.time_left() / parts);
+        let last_schedule = self.racer.schedules().saturating_add(allowed);
+        let end = self.racer.driver.runner.elapsed().saturating_add(self.racer.driver.time_left() / parts);
         let may_go_on = |it: &Self| {
-            it.schedules() < last_schedule && it.driver.runner.elapsed() < end && !it.driver.runner.is_interrupted()
+            it.racer.schedules() < last_schedule
+                && it.racer.driver.runner.elapsed() < end
+                && !it.racer.driver.runner.is_interrupted()
         };
-        let has_worst = |it: &Self| it.known_severity(&Scenario::default()) == Some(Severity::HangOrPanic);
+        let has_worst = |it: &Self| it.racer.known_severity(&Scenario::default()) == Some(Severity::HangOrPanic);
         while may_go_on(self)
             && !has_worst(self)
             && let Some(scenario) = self.next_pair(1)?
         {
-            self.race(&scenario, Depth::EverySingleDelay)?;
+            self.racer.race(&scenario, Depth::EverySingleDelay)?;
         }
         // The schedules of each kind of scenario. The kind that has had the fewest is next.
         let mut spent = [0; 4];
-        while may_go_on(self) && !self.has_enough() {
-            let (kind, before) = ((0..4).min_by_key(|kind| spent[*kind]).unwrap_or_default(), self.schedules());
+        while may_go_on(self) && !self.racer.has_enough() {
+            let (kind, before) = ((0..4).min_by_key(|kind| spent[*kind]).unwrap_or_default(), self.racer.schedules());
             let (scenario, depth) = match kind {
                 0 => (self.next_pair(STATE_CALLS_MAX)?, Depth::EverySingleDelay),
                 1 => (self.next_triple(), Depth::EverySingleDelay),
                 2 => (Some(self.random_scenario()), Depth::Samples),
                 _ => (None, Depth::Samples),
             };
-            let was_raced = scenario.map(|scenario| self.race(&scenario, depth)).transpose()?.is_some()
-                || kind == 3 && self.race_at_further_size()?;
-            spent[kind] = if was_raced { spent[kind] + self.schedules() - before } else { u64::MAX };
+            let was_raced = scenario.map(|scenario| self.racer.race(&scenario, depth)).transpose()?.is_some()
+                || kind == 3 && self.sizes.race_at_further_size(&mut self.racer)?;
+            spent[kind] = if was_raced { spent[kind] + self.racer.schedules() - before } else { u64::MAX };
         }
         Ok(())
     }
 
     fn add_claims(&mut self) {
-        let races = &mut self.survey.races;
-        let delays = if self.has_cut_a_pair { "" } else { ", complete up to 1 delay" };
+        let races = &mut self.racer.survey.races;
+        let delays = if self.racer.has_cut_a_pair { "" } else { ", complete up to 1 delay" };
         let (calls, states) = (count(self.racing.len() as u64, "call"), count(self.complete_states, "state"));
-        races.claims.extend([count(self.scenarios, "scenario"), format!("each pair of {calls} from {states}{delays}")]);
-        if self.series.iter().any(|series| series.len() > 1) {
-            let names: Vec<&str> = self.sizes.raced.iter().map(|call| self.calls[*call].name.0.as_str()).collect();
+        races
+            .claims
+            .extend([count(self.racer.scenarios, "scenario"), format!("each pair of {calls} from {states}{delays}")]);
+        if self.racer.series.iter().any(|series| series.len() > 1) {
+            let names: Vec<&str> =
+                self.sizes.raced.iter().map(|call| self.racer.calls[*call].name.0.as_str()).collect();
             races.claims.push(format!("{} with a new path", count(names.len() as u64, "size")));
             races
                 .lines
                 .extend((!names.is_empty()).then(|| format!("raced where they take a new path: {}", names.join(", "))));
         }
     }
-}
-
-/// A failure without a mismatch is a crash, or the panic of a task.
-fn severity(failure: &Execution) -> Severity {
-    failure.severity().unwrap_or(Severity::HangOrPanic)
-}
-
-fn with_role(calls: &[Callable], among: &[usize], has_role: impl Fn(Role) -> bool) -> Vec<usize> {
-    among.iter().copied().filter(|call| has_role(calls[*call].role)).collect()
-}
-
-/// Sequences of the `chosen` calls that observe a state. An earlier call can hide what a later one would show, so each has another
-/// first call. A call that returns nothing could only hide what the race has done, so the others come both before and after those.
-fn observers(calls: &[Callable], chosen: &[usize]) -> Vec<Vec<usize>> {
-    let [observations, silent] =
-        [Role::Observation, Role::Silent].map(|it| with_role(calls, chosen, |role| role == it));
-    let telling = with_role(calls, chosen, |role| matches!(role, Role::Call | Role::Cancellable));
-    let observer =
-        |first| [&observations[..], &telling[first..], &telling[..first], &silent, &telling, &observations].concat();
-    (0..telling.len().max(1)).map(observer).collect()
 }
 
 /// Searches a list, in one of so many `parts` of the time that is left.
@@ -393,12 +221,8 @@ fn find_failures<R: Runner>(
         return Ok(Vec::new());
     }
     let mut generator = Generator {
-        driver,
-        survey,
-        calls,
-        series,
+        racer: Racer { driver, survey, calls, series, found: Vec::new(), scenarios: 0, has_cut_a_pair: false },
         sizes: Sizes::default(),
-        found: Vec::new(),
         observers: observers(calls, &small),
         plain: with_role(calls, &racing, |role| !role.is_blocking()),
         states: HashSet::new(),
@@ -407,17 +231,15 @@ fn find_failures<R: Runner>(
         racing,
         complete_states: 0,
         triples: 0,
-        scenarios: 0,
-        has_cut_a_pair: false,
     };
     if generator.race_baseline()? {
         generator.race_larger_scenarios(parts)?;
     } else {
-        let option = generator.driver.budget.limiting_option();
-        generator.survey.races.doubt(format!("some pairs of its operations were not raced (see {option})"));
+        let option = generator.racer.driver.budget.limiting_option();
+        generator.racer.survey.races.doubt(format!("some pairs of its operations were not raced (see {option})"));
     }
     generator.add_claims();
-    Ok(generator.found)
+    Ok(generator.racer.found)
 }
 
 /// Stops at the most severe failure of a list that has not been reported. Only the first call for a list searches.

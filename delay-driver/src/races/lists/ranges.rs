@@ -1,7 +1,7 @@
-//! Arranges the calls of a list by operation, and by their positions in a large range.
+//! Arranges the calls of a list by operation, by role, and by their positions in a large range.
 
 use crate::mismatch::operation_of;
-use delay_sim::scenario::Callable;
+use delay_sim::scenario::{Callable, Role};
 
 /// Later values of a range are not used.
 const POSITIONS_MAX: usize = 2_100;
@@ -35,6 +35,21 @@ pub(super) fn calls_at(series: &[Series], positions: &[usize]) -> Vec<usize> {
 /// The call at a `position`, or else the last one.
 pub(super) fn nearest(series: &[usize], position: usize) -> usize {
     series[position.min(series.len() - 1)]
+}
+
+pub(super) fn with_role(calls: &[Callable], among: &[usize], has_role: impl Fn(Role) -> bool) -> Vec<usize> {
+    among.iter().copied().filter(|call| has_role(calls[*call].role)).collect()
+}
+
+/// Sequences of the `chosen` calls that observe a state. An earlier call can hide what a later one would show, so each has another
+/// first call. A call that returns nothing could only hide what the race has done, so the others come both before and after those.
+pub(super) fn observers(calls: &[Callable], chosen: &[usize]) -> Vec<Vec<usize>> {
+    let [observations, silent] =
+        [Role::Observation, Role::Silent].map(|it| with_role(calls, chosen, |role| role == it));
+    let telling = with_role(calls, chosen, |role| matches!(role, Role::Call | Role::Cancellable));
+    let observer =
+        |first| [&observations[..], &telling[first..], &telling[..first], &silent, &telling, &observations].concat();
+    (0..telling.len().max(1)).map(observer).collect()
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@
 //! tree only the first few at each depth do.
 
 use super::{
-    Depth, Generator,
-    ranges::{Series, calls_at, nearest},
+    racer::{Depth, Racer, Reach},
+    ranges::{Series, calls_at, nearest, observers},
 };
 use crate::{
     driver::Runner,
@@ -82,73 +82,74 @@ fn count_new_stacks(paths: Vec<Vec<u32>>) -> Vec<usize> {
     paths.into_iter().enumerate().map(count).collect()
 }
 
-impl<R: Runner> Generator<'_, R> {
-    /// The sizes at which a call of `series` takes a new path, after the calls of `fill`.
-    fn find_sizes(&mut self, fill: &[usize], series: &Series) -> io::Result<Vec<Size>> {
-        let mut scenario = Scenario { after: Vec::new(), ..self.scenario(fill.to_vec(), vec![series.clone()]) };
-        scenario.serial = Some((scenario.racing_slots().collect(), Tempo::Settled));
-        let execution = self.driver.narrate(&default_schedule(self.driver, &settings_for(self.survey, scenario)))?;
-        self.survey.races.schedules += 1;
-        let counts = count_new_stacks(paths(&execution)).into_iter().enumerate().skip(SIZE_MIN);
-        let size = |(position, new_stacks)| Size { fill: fill.to_vec(), series: series.clone(), position, new_stacks };
-        Ok(counts.filter(|(_, new_stacks)| *new_stacks > 0).map(size).collect())
-    }
+/// The sizes at which a call of `series` takes a new path, after the calls of `fill`.
+fn find_sizes(racer: &mut Racer<'_, impl Runner>, fill: &[usize], series: &Series) -> io::Result<Vec<Size>> {
+    let mut scenario = racer.scenario(fill.to_vec(), vec![series.clone()]);
+    scenario.serial = Some((scenario.racing_slots().collect(), Tempo::Settled));
+    let execution = racer.driver.narrate(&default_schedule(racer.driver, &settings_for(racer.survey, scenario)))?;
+    racer.survey.races.schedules += 1;
+    let counts = count_new_stacks(paths(&execution)).into_iter().enumerate().skip(SIZE_MIN);
+    let size = |(position, new_stacks)| Size { fill: fill.to_vec(), series: series.clone(), position, new_stacks };
+    Ok(counts.filter(|(_, new_stacks)| *new_stacks > 0).map(size).collect())
+}
 
-    /// The first series whose result shows that the call `filling` has happened. The series of that call is the last resort.
-    fn find_reader(&mut self, filling: usize) -> io::Result<Option<Series>> {
-        let mut candidates = self.series.clone();
-        candidates.retain(|it| !self.calls[it[0]].role.is_blocking());
-        candidates.sort_by_key(|it| (it.len() == 1, it[0] == filling));
-        for series in candidates {
-            let mut results = Vec::new();
-            for before in [Vec::new(), vec![filling]] {
-                let serial = self.run_in_turn(before, vec![series[0]])?;
-                results
-                    .extend(serial.calls.last().filter(|it| it.status == Status::Returned).map(|it| it.result.clone()));
-            }
-            if matches!(&results[..], [empty, filled] if empty != filled) {
-                return Ok(Some(series));
-            }
+/// The first series whose result shows that the call `filling` has happened. One without a large range has to take the entry
+/// out, as `pop` does, or repeating it would show nothing more.
+fn find_reader(racer: &mut Racer<'_, impl Runner>, filling: usize) -> io::Result<Option<Series>> {
+    let mut candidates = racer.series.clone();
+    candidates.retain(|it| !racer.calls[it[0]].role.is_blocking());
+    candidates.sort_by_key(|it| (it.len() == 1, it[0] == filling));
+    for series in candidates {
+        let mut results = Vec::new();
+        let without_entry = if series.len() == 1 { vec![filling, series[0]] } else { Vec::new() };
+        for before in [without_entry, vec![filling]] {
+            let serial = racer.run_in_turn(before, vec![series[0]])?;
+            results.extend(serial.calls.last().filter(|it| it.status == Status::Returned).map(|it| it.result.clone()));
         }
-        Ok(None)
+        if matches!(&results[..], [empty, filled] if empty != filled) {
+            return Ok(Some(series));
+        }
     }
+    Ok(None)
+}
 
-    fn racing_series(&self) -> Vec<Series> {
-        self.series.iter().filter(|it| self.calls[it[0]].role != Role::Observation).cloned().collect()
-    }
+fn racing_series(racer: &Racer<'_, impl Runner>) -> Vec<Series> {
+    racer.series.iter().filter(|it| racer.calls[it[0]].role != Role::Observation).cloned().collect()
+}
 
+impl Sizes {
     /// Finds the sizes at which the value grows, the most unusual first.
-    fn find_growth(&mut self) -> io::Result<()> {
+    fn find_growth(&mut self, racer: &mut Racer<'_, impl Runner>) -> io::Result<()> {
         let mut filling = None;
-        for series in self.racing_series().into_iter().filter(|it| it.len() > 1) {
-            let sizes = self.find_sizes(&[], &series)?;
-            self.sizes.known.extend(sizes);
+        for series in racing_series(racer).into_iter().filter(|it| it.len() > 1) {
+            let sizes = find_sizes(racer, &[], &series)?;
+            self.known.extend(sizes);
             if filling.is_none()
-                && let Some(reader) = self.find_reader(series[0])?
+                && let Some(reader) = find_reader(racer, series[0])?
             {
-                (self.sizes.reader, filling) = (reader, Some(series));
+                (self.reader, filling) = (reader, Some(series));
             }
         }
-        self.sizes.known.sort_by_key(|size| Reverse((size.new_stacks, size.position)));
+        self.known.sort_by_key(|size| Reverse((size.new_stacks, size.position)));
         // Several operations may cause one resize. Each size gets its turn before any gets a second.
         let mut positions = BTreeSet::new();
-        let repeated: Vec<Size> = self.sizes.known.extract_if(.., |size| !positions.insert(size.position)).collect();
-        self.sizes.known.extend(repeated);
-        let Some(fill) = filling.or_else(|| Some(self.sizes.known.first()?.series.clone())) else { return Ok(()) };
-        for series in self.racing_series().into_iter().filter(|it| *it != fill) {
+        let repeated: Vec<Size> = self.known.extract_if(.., |size| !positions.insert(size.position)).collect();
+        self.known.extend(repeated);
+        let Some(fill) = filling.or_else(|| Some(self.known.first()?.series.clone())) else { return Ok(()) };
+        for series in racing_series(racer).into_iter().filter(|it| *it != fill) {
             let series = if series.len() == 1 { series.repeat(REPETITIONS) } else { series };
-            self.sizes.drains.push_back((fill[..fill.len().min(series.len())].to_vec(), series));
+            self.drains.push_back((fill[..fill.len().min(series.len())].to_vec(), series));
         }
         // A value without any new path still gets random sizes.
-        self.sizes.known.push(Size { fill: Vec::new(), position: fill.len() - 1, series: fill, new_stacks: 0 });
+        self.known.push(Size { fill: Vec::new(), position: fill.len() - 1, series: fill, new_stacks: 0 });
         Ok(())
     }
 
     /// Queues the pairs of the sizes with these `indices`. The rivals have the next argument, the previous one and the first one.
-    fn queue_pairs(&mut self, indices: std::ops::Range<usize>) {
-        let (all, mut pairs) = (self.racing_series(), Vec::new());
-        for index in indices.filter(|index| self.sizes.known[*index].new_stacks > 0) {
-            let Size { fill, series, position, .. } = &self.sizes.known[index];
+    fn queue_pairs(&mut self, racer: &Racer<'_, impl Runner>, indices: std::ops::Range<usize>) {
+        let (all, mut pairs) = (racing_series(racer), Vec::new());
+        for index in indices.filter(|index| self.known[*index].new_stacks > 0) {
+            let Size { fill, series, position, .. } = &self.known[index];
             for rivals in &all {
                 // The series itself goes on, and the others use entries that the value holds.
                 let near = if rivals == series || !fill.is_empty() { position + 1 } else { position - 1 };
@@ -158,72 +159,73 @@ impl<R: Runner> Generator<'_, R> {
             }
         }
         pairs.sort_unstable();
-        self.sizes.pairs.extend(pairs.into_iter().map(|(_, _, index, rival)| (index, rival)));
+        self.pairs.extend(pairs.into_iter().map(|(_, _, index, rival)| (index, rival)));
     }
 
     /// The race of the `callers` at a `size`. Its observer reads every entry, because a resize can lose any of them.
-    fn scenario_at(&self, size: &Size, callers: Vec<Vec<usize>>) -> Scenario {
+    fn scenario_at(&self, racer: &Racer<'_, impl Runner>, size: &Size, callers: Vec<Vec<usize>>) -> Scenario {
         let positions: Vec<usize> =
-            callers.iter().flatten().map(|it| self.calls[*it].caller.saturating_sub(1)).collect();
+            callers.iter().flatten().map(|it| racer.calls[*it].caller.saturating_sub(1)).collect();
         let entries = if size.fill.is_empty() { 0..size.position + 2 } else { size.position..size.fill.len() };
-        let mut after: Vec<usize> = entries.map_while(|at| self.sizes.reader.get(at).copied()).collect();
-        if let [reader] = self.sizes.reader[..] {
+        let mut after: Vec<usize> = entries.map_while(|at| self.reader.get(at).copied()).collect();
+        if let [reader] = self.reader[..] {
             after = vec![reader; (size.position + 2).min(REPETITIONS)];
         }
-        after.append(&mut super::observers(self.calls, &calls_at(&self.series, &positions))[0]);
-        Scenario { after, ..self.scenario([&size.fill[..], &size.series[..size.position]].concat(), callers) }
+        after.append(&mut observers(racer.calls, &calls_at(&racer.series, &positions))[0]);
+        Scenario { after, ..racer.scenario([&size.fill[..], &size.series[..size.position]].concat(), callers) }
     }
 
     /// Races the call of a size against a `rival`, with each of them first. Samples follow if there are too many single delays.
-    fn race_pair(&mut self, (index, rival): (usize, usize)) -> Result<(), Stop> {
-        let size = self.sizes.known[index].clone();
+    fn race_pair(&mut self, racer: &mut Racer<'_, impl Runner>, (index, rival): (usize, usize)) -> Result<(), Stop> {
+        let size = self.known[index].clone();
         let call = size.series[size.position];
-        let mut scenarios =
-            [[call, rival], [rival, call]].map(|it| self.scenario_at(&size, it.map(|call| vec![call]).into())).to_vec();
+        let mut scenarios = [[call, rival], [rival, call]]
+            .map(|it| self.scenario_at(racer, &size, it.map(|call| vec![call]).into()))
+            .to_vec();
         scenarios.dedup();
         if size.series.get(size.position + 1) == Some(&rival) {
             // Both calls may find room for one more entry.
             let callers = vec![vec![size.series[size.position - 1]], vec![call]];
-            scenarios.push(self.scenario_at(&Size { position: size.position - 1, ..size }, callers));
+            scenarios.push(self.scenario_at(racer, &Size { position: size.position - 1, ..size }, callers));
         }
         for scenario in scenarios {
-            if !self.has_enough()
-                && self.race(&scenario, Depth::FirstSingleDelays)? < super::Reach::EverySingleDelay
-                && !self.has_enough()
+            if !racer.has_enough()
+                && racer.race(&scenario, Depth::FirstSingleDelays)? < Reach::EverySingleDelay
+                && !racer.has_enough()
             {
-                self.race(&scenario, Depth::Samples)?;
+                racer.race(&scenario, Depth::Samples)?;
             }
         }
-        self.sizes.raced.insert(call);
+        self.raced.insert(call);
         Ok(())
     }
 
     /// Returns whether the baseline's sizes have had all their pairs.
-    pub(super) fn race_baseline_sizes(&mut self) -> Result<bool, Stop> {
-        let began = self.driver.runner.elapsed();
-        self.find_growth()?;
-        let (all, first) = (self.sizes.known.len(), self.sizes.known.len().min(BASELINE_SIZES_MAX));
-        self.queue_pairs(0..first);
-        while !self.has_enough()
-            && let Some(pair) = self.sizes.pairs.pop_front()
+    pub(super) fn race_baseline_sizes(&mut self, racer: &mut Racer<'_, impl Runner>) -> Result<bool, Stop> {
+        let began = racer.driver.runner.elapsed();
+        self.find_growth(racer)?;
+        let (all, first) = (self.known.len(), self.known.len().min(BASELINE_SIZES_MAX));
+        self.queue_pairs(racer, 0..first);
+        while !racer.has_enough()
+            && let Some(pair) = self.pairs.pop_front()
         {
-            if !self.has_baseline_time() {
+            if !racer.has_baseline_time() {
                 return Ok(false);
             }
-            self.race_pair(pair)?;
+            self.race_pair(racer, pair)?;
         }
-        self.sizes.queued = first;
-        if all > 0 && self.driver.budget.is_open_ended() && !self.has_enough() {
-            self.driver.budget.extra += self.driver.runner.elapsed().saturating_sub(began);
-            self.driver.runner.renew_deadline();
+        self.queued = first;
+        if all > 0 && racer.driver.budget.is_open_ended() && !racer.has_enough() {
+            racer.driver.budget.extra += racer.driver.runner.elapsed().saturating_sub(began);
+            racer.driver.runner.renew_deadline();
         }
         Ok(true)
     }
 
     /// Races two or three random calls at or near a known size, or at any smaller one.
-    fn race_at_random_size(&mut self) -> Result<(), Stop> {
-        let (mut below, all) = (self.draws(), self.racing_series());
-        let mut size = self.sizes.known[below(self.sizes.known.len()).min(below(self.sizes.known.len()))].clone();
+    fn race_at_random_size(&mut self, racer: &mut Racer<'_, impl Runner>) -> Result<(), Stop> {
+        let (mut below, all) = (racer.draws(), racing_series(racer));
+        let mut size = self.known[below(self.known.len()).min(below(self.known.len()))].clone();
         let at = size.position;
         size.position = [at, at, at, at + 1, at + 2, below(at)][below(6)].min(size.series.len() - 1);
         let (at, shape) = (size.position, [&[1][..], &[1], &[2], &[1, 1]][below(4)]);
@@ -232,31 +234,31 @@ impl<R: Runner> Generator<'_, R> {
             || nearest(&all[below(all.len())], [at, at + 1, at.saturating_sub(below(16)), any, any][below(5)]);
         let mut callers: Vec<Vec<usize>> = shape.iter().map(|calls| (0..*calls).map(|_| rival()).collect()).collect();
         callers.insert(below(2), vec![size.series[at]]);
-        self.race(&self.scenario_at(&size, callers), Depth::Samples).map(drop)
+        racer.race(&self.scenario_at(racer, &size, callers), Depth::Samples).map(drop)
     }
 
     /// Takes one turn beyond the baseline. Returns false if the list has no sizes.
-    pub(super) fn race_at_further_size(&mut self) -> Result<bool, Stop> {
-        self.sizes.turns += 1;
-        if self.sizes.known.is_empty() {
+    pub(super) fn race_at_further_size(&mut self, racer: &mut Racer<'_, impl Runner>) -> Result<bool, Stop> {
+        self.turns += 1;
+        if self.known.is_empty() {
             return Ok(false);
         }
-        if let Some((fill, series)) = self.sizes.drains.pop_front() {
-            let sizes = self.find_sizes(&fill, &series)?;
-            self.sizes.known.extend(sizes);
-            self.sizes.known[self.sizes.queued..].sort_by_key(|size| Reverse(size.new_stacks));
+        if let Some((fill, series)) = self.drains.pop_front() {
+            let sizes = find_sizes(racer, &fill, &series)?;
+            self.known.extend(sizes);
+            self.known[self.queued..].sort_by_key(|size| Reverse(size.new_stacks));
             return Ok(true);
         }
-        if self.sizes.pairs.is_empty() && self.sizes.queued < self.sizes.known.len() {
-            self.queue_pairs(self.sizes.queued..self.sizes.queued + 1);
-            self.sizes.queued += 1;
+        if self.pairs.is_empty() && self.queued < self.known.len() {
+            self.queue_pairs(racer, self.queued..self.queued + 1);
+            self.queued += 1;
         }
-        if self.sizes.turns.is_multiple_of(2)
-            && let Some(pair) = self.sizes.pairs.pop_front()
+        if self.turns.is_multiple_of(2)
+            && let Some(pair) = self.pairs.pop_front()
         {
-            self.race_pair(pair)?;
+            self.race_pair(racer, pair)?;
         } else {
-            self.race_at_random_size()?;
+            self.race_at_random_size(racer)?;
         }
         Ok(true)
     }
