@@ -215,7 +215,7 @@ impl Sizes {
             self.race_pair(racer, pair)?;
         }
         self.queued = first;
-        if all > 0 && racer.driver.budget.is_open_ended() && !racer.has_enough() {
+        if all > 0 && racer.driver.budget.is_default() && !racer.has_enough() {
             racer.driver.budget.extra += racer.driver.runner.elapsed().saturating_sub(began);
             racer.driver.runner.renew_deadline();
         }
