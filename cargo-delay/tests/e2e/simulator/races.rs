@@ -58,7 +58,7 @@ fn a_race_fails_with_an_outcome_that_no_serial_order_has() {
         ("wake_up", &["> caller 1  pop()    (does not return)  1", "delay_testkit::blocking(|| queue.pop(false))"]),
         (
             "cancelled_receive",
-            &["([], [])", "#[tokio::test]", "delay_testkit::cancellable(async", "remove its `#[cancellable]`"],
+            &["([], [])", "remove its `#[cancellable]`", "#[tokio::test]", "delay_testkit::cancellable(async"],
         ),
         ("attempt_with_an_effect", &["no serial order of call 1 and call 2"]),
         (
