@@ -19,6 +19,7 @@ mod server;
 mod session;
 mod sharing;
 mod story;
+mod symptom;
 mod traces;
 mod triage;
 mod verdict;
