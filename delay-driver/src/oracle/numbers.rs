@@ -71,7 +71,7 @@ fn is_listed(path: &str) -> bool {
     path.contains("[]") || path.ends_with(KEYS)
 }
 
-/// Whether a key says that its number refers to a record.
+/// Whether a key says that its number refers to a record. With a single record, no serial run can tell an id from a count.
 fn is_reference(key: &str) -> bool {
     matches!(key, "id" | "location") || key.ends_with("_id") || key.ends_with("Id")
 }
@@ -88,6 +88,13 @@ fn is_listed_sequence(runs: &[&[Number]]) -> bool {
     let least_step = lists().filter_map(|list| list.windows(2).map(|pair| pair[1] - pair[0]).min()).min();
     let first_length = |run: &[Number]| run.iter().take_while(|it| it.call == run[0].call).count();
     least_step == Some(1) && runs.iter().any(|run| first_length(run) != first_length(runs[0]))
+}
+
+/// Whether a `field` holds a running total, because a later read or assertion has its highest number on both `sides`.
+fn is_total(field: &Field, sides: [&BTreeMap<Field, Vec<Number>>; 2]) -> bool {
+    let highest = |field| sides.map(|side| side.get(field).and_then(|numbers| sorted(numbers).pop()));
+    let mut others = sides[0].keys().filter(|(name, path)| *name != field.0 && !is_listed(path));
+    !is_listed(&field.1) && others.any(|other| highest(other) == highest(field))
 }
 
 /// The fields that count the `calls` of one run, from the first racing call on.
@@ -147,8 +154,9 @@ impl Numbers {
         let [raced, serial] = [raced, serial].map(|calls| numbers(calls.iter().copied()));
         for field @ (_, path) in self.sequences.difference(&self.counters) {
             let Some((ours, theirs)) = raced.get(field).zip(serial.get(field)) else { continue };
-            // A transaction that is retried draws new ids, and no response shows that retry.
-            let gap_max = if is_reference(last_key(path)) { u64::MAX } else { has_loser.into() };
+            let is_drawn = theirs.iter().any(|it| it.value != theirs[0].value) && !is_total(field, [&raced, &serial]);
+            // A transaction that is retried draws new numbers, and no response shows that retry.
+            let gap_max = if is_drawn || is_reference(last_key(path)) { u64::MAX } else { has_loser.into() };
             let is_gap = |(a, b): (u64, u64)| a.checked_sub(b).is_some_and(|gap| gap <= gap_max);
             let pairs = || ours.iter().zip(theirs);
             if !sorted(ours).into_iter().zip(sorted(theirs)).all(is_gap) {
