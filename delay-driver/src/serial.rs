@@ -171,6 +171,8 @@ impl<R: Runner> Driver<R> {
         self.oracle.turn_to(scenario);
         if self.oracle.runs.len() > RUNS_MAX {
             self.oracle.runs.clear();
+            // Each rejected outcome has added runs, so the same limit bounds those outcomes.
+            self.oracle.rejected.clear();
         }
         let orders = possible_orders(scenario, execution);
         if execution.calls.iter().any(|call| call.source == Source::Function && call.result.0.starts_with(FAILS)) {
