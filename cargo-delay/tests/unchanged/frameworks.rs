@@ -8,7 +8,7 @@ use rusqlite::Connection;
 use std::{
     cell::RefCell,
     convert::Infallible,
-    sync::{Arc, Mutex, mpsc},
+    sync::{Arc, Mutex},
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -78,7 +78,8 @@ macro_rules! tower_test {
 tower_test!(open_tower_service, tower::ServiceExt);
 tower_test!(racy_tower_service, delay_testkit::ServiceExt);
 
-type Commands = mpsc::Sender<(&'static str, oneshot::Sender<bool>)>;
+/// The methods of this channel are always inlined, and reports must not show its lock.
+type Commands = kanal::Sender<(&'static str, oneshot::Sender<bool>)>;
 
 fn invitations() -> Connection {
     let connection = Connection::open_in_memory().unwrap();
@@ -97,7 +98,7 @@ async fn finds_row(commands: &Commands, sql: &'static str) -> bool {
 
 #[tokio::test]
 async fn racy_sqlite_on_a_worker_thread() {
-    let (connection, (commands, queue)): (_, (Commands, _)) = (invitations(), mpsc::channel());
+    let (connection, (commands, queue)): (_, (Commands, _)) = (invitations(), kanal::unbounded());
     std::thread::spawn(move || {
         for (sql, result) in queue {
             let exists = connection.prepare(sql).unwrap().exists([]).unwrap();
