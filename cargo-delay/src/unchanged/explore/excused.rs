@@ -6,6 +6,7 @@ use delay_formats::{
     numbers::count,
     protocol::{Event, SetAside},
 };
+use delay_sim::scenario::REQUESTS;
 use std::io;
 
 impl Session<'_> {
@@ -17,7 +18,11 @@ impl Session<'_> {
         for (index, failure) in failures.cloned().collect::<Vec<_>>().iter().enumerate() {
             let ExcusedFailure { excuse, schedules, example } = failure;
             let execution = self.driver.narrate_excused(failure)?;
-            let story = self.story(&execution)?;
+            let mut story = self.story(&execution)?;
+            // An assertion may quote a response, and even a passing test puts these titles into its JUnit report.
+            if example.settings.scenario.as_ref().is_some_and(|scenario| scenario.race == REQUESTS) {
+                story.hide_messages();
+            }
             let title = if execution.failure().is_some() {
                 story.title_with_place()
             } else {

@@ -151,6 +151,13 @@ impl<'a> Story<'a> {
         self.violation.first().map_or("it passes", String::as_str).to_owned()
     }
 
+    /// Leaves the messages of panics out of the title and the trace.
+    pub(super) fn hide_messages(&mut self) {
+        self.may_hold_secrets = true;
+        self.saved_violation = self.violation_without_values();
+        self.violation.clone_from(&self.saved_violation);
+    }
+
     /// The title, and the place of its panic if it is one.
     pub(super) fn title_with_place(&self) -> String {
         let place = self.violation.iter().find_map(|line| line.strip_prefix("  at "));
