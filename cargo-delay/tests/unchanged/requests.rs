@@ -226,6 +226,13 @@ mod outcomes {
     async fn sound_dated_token() {
         post(&Arc::default(), "/session", "").await;
     }
+
+    #[tokio::test]
+    async fn sound_assertion_that_is_set_aside() {
+        let shop = Arc::default();
+        post(&shop, "/deposits", "").await;
+        assert!(shop.balance.load(SeqCst) == 1, "the response is SEKRET");
+    }
 }
 
 /// Which requests make a pair. Each service is a function of the path and of two numbers.
@@ -291,6 +298,13 @@ mod pairs {
         send(&app, "POST", "/left").await;
         assert_eq!(app.0[0].load(SeqCst), 1);
         send(&app, "POST", "/right").await;
+    }
+
+    #[tokio::test]
+    async fn copies_do_not_hide_neighbours() {
+        let app = App(Arc::default(), |_, [taken, _]| claim(taken, taken));
+        send(&app, "POST", "/seats/3").await;
+        send(&app, "POST", "/seats/4").await;
     }
 
     #[tokio::test]

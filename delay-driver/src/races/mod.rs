@@ -21,7 +21,7 @@ use delay_sim::{
 };
 pub(crate) use functions::scenario_of_functions;
 pub(crate) use requests::is_match;
-pub use requests::{PAIR_SEPARATOR, pair_name};
+pub use requests::{PAIR_SEPARATOR, pair_key, pair_name};
 use std::collections::BTreeMap;
 
 /// Whether the test has anything that [`explore`] would race.

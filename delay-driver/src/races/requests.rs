@@ -22,7 +22,7 @@ use crate::{
 use delay_formats::{numbers::count, protocol::Pairs};
 use delay_sim::{
     http::Message,
-    scenario::{Call, Callable, NO_RESPONSE, REQUESTS, Role, Scenario, Status, Tempo},
+    scenario::{Call, Callable, NO_RESPONSE, REQUESTS, Role, Scenario, Status, Tempo, Text},
     wire::{Fact, Settings, Switch},
 };
 use std::{collections::BTreeSet, io, rc::Rc, slice, time::Duration};
@@ -45,6 +45,16 @@ const SCENARIO_TIME: Duration = Duration::from_mins(4);
 pub fn pair_name(finding: &Finding) -> Option<String> {
     let scenario = finding.schedule.settings.scenario.as_ref().filter(|scenario| scenario.race == REQUESTS)?;
     Some(name_of(finding.execution.calls.get(scenario.racing_slots())?.iter().map(|call| call.name.0.as_str())))
+}
+
+/// What the findings of one race have in common. Two copies and two different requests of one route can show different bugs.
+pub fn pair_key(finding: &Finding) -> Option<String> {
+    let calls = finding.execution.calls.get(finding.schedule.settings.scenario.as_ref()?.racing_slots())?;
+    Some(key_of(&pair_name(finding)?, [&calls.first()?.request, &calls.last()?.request]))
+}
+
+fn key_of(name: &str, [first, second]: [&Text; 2]) -> String {
+    if first == second { format!("copies: {name}") } else { name.to_owned() }
 }
 
 fn name_of<'a>(routes: impl Iterator<Item = &'a str>) -> String {
@@ -110,7 +120,7 @@ struct Racer<'a, R> {
     driver: &'a mut Driver<R>,
     survey: &'a mut Survey,
     requests: &'a [Callable],
-    /// The names of the pairs that have a finding.
+    /// The keys of the pairs that have a finding.
     found: BTreeSet<String>,
     pairs: Pairs,
     /// The pairs that were left out, with the reasons.
@@ -270,8 +280,8 @@ impl<R: Runner> Racer<'_, R> {
         if self.survey.is_denied(Risk::Requests) {
             return Err(Stop::Failed(Box::new(finding)));
         }
-        self.found.insert(name.to_owned());
         self.survey.risks.push(finding);
+        self.found.extend(self.survey.risks.last().and_then(pair_key));
         Ok(false)
     }
 
@@ -298,7 +308,7 @@ impl<R: Runner> Racer<'_, R> {
 
     fn race(&mut self, pair @ [first, second]: [usize; 2]) -> Result<(), Stop> {
         let name = name_of(pair.iter().map(|request| self.requests[*request].name.0.as_str()));
-        if self.found.contains(&name) {
+        if self.found.contains(&key_of(&name, pair.map(|at| &self.requests[at].source))) {
             return Ok(());
         }
         let is_out_of_time = self.driver.runner.is_interrupted()
@@ -350,7 +360,7 @@ pub(super) fn explore<R: Runner>(
     survey: &mut Survey,
     requests: &[Callable],
 ) -> Result<(), Stop> {
-    let found: BTreeSet<_> = survey.risks.iter().filter_map(pair_name).collect();
+    let found: BTreeSet<_> = survey.risks.iter().filter_map(pair_key).collect();
     let has_writes = requests.iter().any(|it| matches!(it.role, Role::Call | Role::Unhandled));
     let counts = Pairs { raced: found.len() as u64, has_writes, ..Pairs::default() };
     let has = |fact| survey.first.has(fact);

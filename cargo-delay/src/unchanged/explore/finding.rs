@@ -11,7 +11,7 @@ use delay_driver::{
     driver::{Divergence, Runner as _},
     execution::Execution,
     minimise::{Finding, confirm},
-    races::pair_name,
+    races::{pair_key, pair_name},
     risk::Risk,
 };
 use delay_formats::{
@@ -131,7 +131,7 @@ impl Session<'_> {
                 None => format!(".{}", found.risk_names()),
             };
             let story = self.story(&found.execution)?;
-            if titles.insert(story.title()) {
+            if titles.insert((story.title(), pair_key(found))) {
                 self.report(found, &suffix)?;
             } else {
                 let replay =
@@ -191,7 +191,7 @@ impl Session<'_> {
         }
         let (title, trace_path) = (self.unique_title(story.title()), Some(path.display().to_string()));
         let report = page.fit(REPORT_ROWS).join("\n").replacen(&story.title(), &title, 1) + "\n";
-        if let Some(key) = pair_name(found) {
+        if let Some(key) = pair_key(found) {
             self.emitter.send(Event::Cause { title: title.clone(), key });
         // One crash point can leave many states of the disk.
         } else if let Some(cause) = story.cause(&self.job.path).filter(|_| !found.execution.has(Fact::Crashes)) {

@@ -114,14 +114,15 @@ fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
 
 #[test]
 fn the_outcome_has_the_end_of_the_test_and_the_requests_of_the_service_but_no_secrets() {
-    explore(&project(), "10", "requests::outcomes:: --race-requests --deny requests --no-fail-fast -v")
+    explore(&project(), "30", "requests::outcomes:: --race-requests --deny requests --no-fail-fast -v")
         .ends_with(100)
         .says(&[
             "the service sends POST /charges/{id}  2 requests        1 request",
             "> then      the test",
             "(likes: 2 != 1)",
             "accept-races = [\"POST /likes#like & POST /likes#like\"]",
-            "1 passed",
+            "2 passed",
+            "(race): panic in main: in ",
         ])
         .does_not_say("SEKRET");
 }
@@ -152,7 +153,8 @@ fn reads_race_and_so_do_neighbours_unless_one_uses_a_value_of_the_other() {
         "found in the race of GET /link & GET /link",
         "not raced: POST /boards & POST /boards/{id}, because the second request needs the response",
         "found in the race of POST /left & POST /right",
-        "requests: 10 pairs raced, 0 accepted, 1 left out",
+        "POST /seats/{id} gives this outcome (2)",
+        "requests: 12 pairs raced, 0 accepted, 1 left out",
     ]);
 }
 
