@@ -24,6 +24,7 @@ use super::{
     context::{self, Context},
     frames,
 };
+use crate::wire::NODES_ENV;
 use libc::{c_void, pthread_attr_t, pthread_t};
 use std::{
     cell::Cell,
@@ -37,8 +38,9 @@ use std::{
 };
 
 /// An execution with more threads, or with larger stacks, starts further donors itself, and is the last of its process.
-/// Each start of a node takes about six threads.
-const POOL_THREADS: usize = 64;
+/// Each start of a node takes about six threads. The larger pool would make the schedules of a small test a third slower.
+const POOL_THREADS: usize = 16;
+const POOL_THREADS_FOR_NODES: usize = 64;
 const POOL_STACK_BYTES: usize = 9 << 20;
 
 /// A sleeping donor needs a stack only for the signal by which glibc passes on a `setuid`.
@@ -199,7 +201,8 @@ pub(crate) fn with_stack_size<T>(bytes: usize, start: impl FnOnce(*const pthread
 /// `context::is_supported` holds, and no simulated thread has been started.
 pub(crate) unsafe fn start_pool() -> Vec<Range<usize>> {
     let start = |_| with_stack_size(POOL_STACK_BYTES, |attributes| Donor::start(attributes)).ok();
-    let pool = POOL.get_or_init(|| (0..POOL_THREADS).map_while(start).collect());
+    let threads = if std::env::var_os(NODES_ENV).is_some() { POOL_THREADS_FOR_NODES } else { POOL_THREADS };
+    let pool = POOL.get_or_init(|| (0..threads).map_while(start).collect());
     pool.iter().map(|donor| donor.stack_start.load(Ordering::Relaxed)..donor.context.stack_pointer()).collect()
 }
 

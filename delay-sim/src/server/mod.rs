@@ -115,7 +115,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     }
     frames::set_map(fs::read(map)?);
     let functions = read_functions(map.as_ref())?;
-    // Threads take turns, so more arenas would only cost page faults.
+    // A snapshot relies on one arena, since it checks only the total size of the mappings. Threads take turns, so one is enough.
     libc::mallopt(libc::M_ARENA_MAX, 1);
     signals::catch();
     if let Ok(request) = env::var(REQUEST_ENV) {

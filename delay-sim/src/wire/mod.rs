@@ -35,7 +35,10 @@ pub use timeline::{Act, Activity, Fate};
 /// Names the file with a [`Code`] for each [`CODE_BYTES`] of the executable. Without it the simulator passes every call on.
 pub const MAP_ENV: &str = "CARGO_DELAY_SIM_MAP";
 
-/// The extension of the file beside it that names functions: a line `START NAME` for each, in the order of addresses.
+/// Is set if the test may start nodes, so that the simulator prepares more threads.
+pub const NODES_ENV: &str = "CARGO_DELAY_SIM_NODES";
+
+/// The extension of the file beside the map that names functions: a line `START NAME` for each, in the order of addresses.
 pub const FUNCTIONS_EXTENSION: &str = "functions";
 
 /// Names the file for what an execution prints.

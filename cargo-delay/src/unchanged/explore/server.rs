@@ -23,7 +23,7 @@ use delay_formats::{
 };
 use delay_sim::{
     access::{ACCESS_ENV, CONFINED_ENV},
-    wire::{Database, Fact, Limits, MAP_ENV, Schedule},
+    wire::{Database, Fact, Limits, MAP_ENV, NODES_ENV, Schedule},
 };
 use std::{
     fs::{self, File},
@@ -89,6 +89,8 @@ fn command(job: &Job, through: &[String]) -> Command {
 pub(super) fn simulated(job: &Job, through: &[String], temporary: &Path) -> Command {
     let mut command = command(job, through);
     command.env(MAP_ENV, &job.map).env("TMPDIR", temporary);
+    // Nodes need the package `delay-tokio`, which also sets this field.
+    command.envs(job.denies_all.then_some((NODES_ENV, "1")));
     // These would cost time in every execution, change its steps, or leave files for failing schedules.
     command.env_remove("TERM").env("RUST_BACKTRACE", "0").env_remove("RUST_LIB_BACKTRACE").env("INSTA_UPDATE", "no");
     command
