@@ -1,4 +1,4 @@
-//! The cluster as an unchanged test. The test uses only what release 0.4 has, so that release's command can run it too.
+//! The cluster as an unchanged test. Without the variable `LIMIT_OUTAGES`, the command of release 0.4 can run it too.
 
 #[path = "../case.rs"]
 mod case;
@@ -17,9 +17,12 @@ mod platform {
 }
 
 use case::{Case, NAMES};
-use delay_tokio::delay::{Fault, Node, faults};
+use delay_tokio::delay::{Fault, Node, faults, limit_outages};
 use raft::{Config, serve};
-use std::hash::{BuildHasher, RandomState};
+use std::{
+    hash::{BuildHasher, RandomState},
+    time::Duration,
+};
 
 #[tokio::test]
 async fn cluster() {
@@ -39,5 +42,9 @@ async fn cluster() {
     }
     faults(Fault::Partition, partitions);
     faults(Fault::Crash, crashes);
+    if std::env::var_os("LIMIT_OUTAGES").is_some() {
+        // The longest outage and latency that turmoil's side draws.
+        limit_outages(Duration::from_millis(1280), Duration::from_millis(64));
+    }
     workload::run(&servers).await;
 }
