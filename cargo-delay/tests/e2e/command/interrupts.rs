@@ -32,7 +32,6 @@ fn an_interrupted_search_says_what_it_covered() {
     while !text.contains("PASS") {
         assert_ne!(stderr.read_line(&mut text).unwrap(), 0, "{text}");
     }
-    stderr.read_line(&mut text).unwrap();
     while !is_searching(directory.path(), "takes_long") {
         assert!(child.try_wait().unwrap().is_none(), "{text}");
         std::thread::sleep(std::time::Duration::from_millis(10));

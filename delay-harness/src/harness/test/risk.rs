@@ -59,8 +59,9 @@ impl<'a> Accepted<'a> {
             emitter.send(Event::Accepted { name: (*name).clone(), is_found });
         }
         for statement in finished.summary.iter_mut().chain([&mut finished.coverage]).filter(|_| found > 0) {
-            let end = statement.find('\n').unwrap_or(statement.len());
-            statement.insert_str(end, &format!("; {} beyond the bound", count(found, "accepted finding")));
+            // A narrow terminal shows only the first clause.
+            let end = statement.find([';', '\n']).unwrap_or(statement.len());
+            statement.insert_str(end, &format!(", and {} beyond the bound", count(found, "accepted finding")));
         }
     }
 }
