@@ -50,7 +50,7 @@ impl Coverage {
             return Some("no states were merged: tasks share memory that delay does not see".to_owned());
         }
         let all = if others.is_empty() { (*last).to_owned() } else { format!("{} and {last}", others.join(", ")) };
-        Some(format!("slower search: your code ran again at every step, because of {all}"))
+        Some(format!("slower search: your code ran again at each step, because of {all}"))
     }
 
     /// What is said of loops in which a monitor stays hot.

@@ -25,7 +25,7 @@ fn reasons(report: &Report) -> String {
     let lines = sentences.lines().filter_map(|line| line.strip_prefix("  slower search: "));
     lines
         .map(|line| {
-            line.strip_prefix("your code ran again at every step, because of ").expect("there is one form of it")
+            line.strip_prefix("your code ran again at each step, because of ").expect("there is one form of it")
         })
         .collect()
 }

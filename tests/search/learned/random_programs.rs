@@ -26,7 +26,7 @@ fn numbers_of_shared(program: &shared_programs::Program, execution: Execution) -
     if execution == Execution::Learned {
         let sentences = report.sentences();
         let why =
-            sentences.split("your code ran again at every step, because of ").nth(1).and_then(|why| why.lines().next());
+            sentences.split("your code ran again at each step, because of ").nth(1).and_then(|why| why.lines().next());
         let is_order = why == Some("a timeout or biased select! around a future that is already ready");
         assert!(why.is_none() || is_order, "{program:?}: {sentences}");
     }
