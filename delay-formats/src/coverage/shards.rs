@@ -280,8 +280,11 @@ mod tests {
         shards[2].0.totals.beyond_learning = LiveOnlyReason::Nodes.bit() | LiveOnlyReason::Storage.bit();
         let (all, stop) = Coverage::together(&shards).expect("there are shards");
         let text = all.sentences(&stop);
-        assert!(text.ends_with("\n  executed live: learned execution does not cover nodes and storage"), "{text}");
-        assert!(!shards[1].0.sentences(&stop).contains("executed live"));
+        assert!(
+            text.ends_with("\n  slower search: your code ran again at each step, because of nodes and storage"),
+            "{text}"
+        );
+        assert!(!shards[1].0.sentences(&stop).contains("slower search"));
     }
 
     #[test]
