@@ -351,7 +351,11 @@ fn racy_double_panic() {
         }
     }
     let seats = AtomicU32::new(1);
-    race((|| take_seat(&seats), || take_seat(&seats))).then(|| assert!(Audit(&seats).0.load(SeqCst) == 0, "oversold")).check();
+    let check = || {
+        let audit = Audit(&seats);
+        assert!(audit.0.load(SeqCst) == 0, "oversold");
+    };
+    race((|| take_seat(&seats), || take_seat(&seats))).then(check).check();
 }
 
 /// Outside the simulator this panics, which spares the command its wait for a hang.

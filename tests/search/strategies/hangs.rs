@@ -132,6 +132,7 @@ impl Keepalive {
 }
 
 #[test]
+#[ignore = "weekly tier"]
 fn a_hang_is_found_although_a_needless_timeout_would_repair_it() {
     for keepalive in [Keepalive::Timeout, Keepalive::Elapsed, Keepalive::CountedTicks] {
         let report = keepalive.check(u64::MAX);

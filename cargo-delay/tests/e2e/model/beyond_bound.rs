@@ -39,6 +39,7 @@ fn flags_and_keys_deny_the_risk_or_turn_it_off() {
 }
 
 #[test]
+#[ignore = "weekly tier"]
 fn the_risk_neither_hides_an_error_nor_causes_one() {
     PROJECT.delay(&["test", "inconclusive"]).ends_with(100).says(&["ERROR", "`inconclusive` is \"deny\"", TITLE]);
     let trace = Project::trace("beyond", "beyond__flaky");
@@ -49,6 +50,7 @@ fn the_risk_neither_hides_an_error_nor_causes_one() {
 }
 
 #[test]
+#[ignore = "weekly tier"]
 fn cargo_test_shows_the_risk_despite_its_capture_and_writes_no_pin() {
     let warned = |variable| PROJECT.cargo_test(&[variable], &["--lib", "warned"]);
     warned(("INSTA_UPDATE", "always")).ends_with(0).says(&["warning: warned has a RISK"]).says(&REPORT);
@@ -69,6 +71,19 @@ fn the_risk_is_replayed_pinned_and_set_in_the_settings_file() {
     project.delay(&["test", "warned"]).ends_with(100);
     project.delay(&["test", "warned", "--accept-risks"]).ends_with(0).says(&["now accepts 1 risk in 1 test"]);
     project.delay(&["test", "warned"]).ends_with(0).says(&["1 accepted finding"]).does_not_say(TITLE);
+
+    project.write(".config/delay.toml", "");
+    let trace = Project::trace("beyond_kept", "beyond_kept__warned");
+    project.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&[TITLE, "as recorded"]);
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    project.delay(&["test", "warned"]).ends_with(100).says(&["FAIL", "pinned trace", TITLE]).does_not_say(EXCESS);
+}
+
+#[test]
+#[ignore = "weekly tier"]
+fn the_search_goes_on_past_an_accepted_risk() {
+    let project = Project::new("beyond_twice", LIBRARY);
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\ndeny = ['beyond-bound']\n");
     for _ in 0..2 {
         let entry = project.delay(&["test", "two_clients"]).ends_with(100).entries_to_paste();
         project.write(".config/delay.toml", &(project.read(".config/delay.toml") + &entry));
@@ -79,10 +94,4 @@ fn the_risk_is_replayed_pinned_and_set_in_the_settings_file() {
         .delay(&["test", "two_clients"])
         .ends_with(0)
         .says(&["2 accepted findings", "`beyond-bound: deadlock` was not found"]);
-
-    project.write(".config/delay.toml", "");
-    let trace = Project::trace("beyond_kept", "beyond_kept__warned");
-    project.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&[TITLE, "as recorded"]);
-    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
-    project.delay(&["test", "warned"]).ends_with(100).says(&["FAIL", "pinned trace", TITLE]).does_not_say(EXCESS);
 }

@@ -27,6 +27,7 @@ async fn runs_out_of_time() {
 
 /// No other project in the shared target directory leaves its level open, so no other test depends on the marker.
 #[test]
+#[ignore = "weekly tier"]
 fn the_provisional_and_the_optimised_build_have_the_same_verdicts() {
     let source = [include_str!("../../watched/everyday.rs"), OUT_OF_TIME].concat();
     let project = Project::depending("everyday_optimised", &source, "parking_lot = '0.12'\n");

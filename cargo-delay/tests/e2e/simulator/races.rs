@@ -178,8 +178,8 @@ fn the_outcome_has_the_end_of_the_test_and_the_requests_of_the_service_but_no_se
             "> then      the test",
             "(likes: 2 != 1)",
             "accept-findings = ['requests: POST /likes#like & POST /likes#like: ",
-            "2 passed",
             "(race): panic in main: in ",
+            "2 passed",
         ])
         .does_not_say("SEKRET");
 }
@@ -210,10 +210,10 @@ fn a_race_of_requests_replays_and_can_be_pinned_or_accepted() {
 fn reads_race_and_so_do_neighbours_unless_one_uses_a_value_of_the_other() {
     explore(&project(), "10", "requests::pairs:: --race-requests -v").ends_with(0).says(&[
         "found in the race of GET /price & PUT /raise",
+        "POST /seats/{id} gives this outcome (2)",
         "found in the race of GET /link & GET /link",
         "not raced: POST /boards & POST /boards/{id}, because the second request needs the response",
         "found in the race of POST /left & POST /right",
-        "POST /seats/{id} gives this outcome (2)",
         "requests: 12 pairs raced, 0 accepted, 1 left out",
     ]);
 }

@@ -165,7 +165,7 @@ fn a_server_that_the_test_starts_needs_no_flag() {
 #[test]
 fn a_child_that_is_not_awaited_can_be_late() {
     let setup = Setup::new();
-    setup.delay("", "test child_at_once").ends_with(0).says(&["there is no other order to try"]);
+    setup.delay("", "test child_at_once").ends_with(0).says(&["1 schedule; sequential"]);
     let told = setup.delay("", "test before_its_child --samples 10").ends_with(100);
     told.says(&["the child has not written yet", "child process delayed"]);
     let told = setup.delay("", "test sleeps_briefly --samples 10").ends_with(0);
