@@ -131,7 +131,8 @@ impl Statement {
 
     /// The same for a test that has a risk, of which no pass is claimed.
     pub fn summary_beside_risk(&self) -> String {
-        let complete = || "apart from that, the baseline is complete".to_owned();
+        let work = self.claim.split(CLAUSE_SEPARATOR).flat_map(|clause| clause.split(", ")).next().unwrap_or_default();
+        let complete = || format!("apart from that, the baseline is complete ({work})");
         let baseline = self.doubts.first().map_or_else(complete, |doubt| format!("inconclusive: {doubt}"));
         [baseline].into_iter().chain(self.set_aside.clone()).collect::<Vec<_>>().join(CLAUSE_SEPARATOR)
     }

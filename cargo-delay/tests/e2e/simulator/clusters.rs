@@ -29,9 +29,13 @@ fn random_incidents_have_each_kind_of_outage() {
 
 #[test]
 fn an_outage_is_a_risk_until_the_test_states_its_limits() {
-    explore("100", "clusters::risky::downtime --deny risks")
-        .ends_with(0)
-        .says(&["risk `outages`", "calls `limit_outages(Duration::from_millis("]);
+    explore("100", "clusters::risky::downtime --deny risks").ends_with(0).says(&[
+        "RISK",
+        " schedules",
+        "FINDING",
+        "risk `outages`",
+        "calls `limit_outages(Duration::from_millis(",
+    ]);
     explore("30", "clusters::risky::downtime --without outages").ends_with(0).says(&["1 passed"]);
     explore("500", "clusters::limited::overtaking").ends_with(100).says(&["overtakes another"]).does_not_say("risk `");
     explore("60", "outlasts_the_limit keepalive_notices").ends_with(0).says(&["2 passed"]);
