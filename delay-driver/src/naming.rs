@@ -7,7 +7,7 @@ use crate::{
     accepted::{EFFECT_SEPARATOR, OPERATIONS, PAIR_SEPARATOR},
     driver::{Driver, Runner},
     execution::Execution,
-    mismatch::{Mismatch, Row},
+    mismatch::{Mismatch, Row, operation_of},
     risk::Risk,
 };
 use delay_formats::symptom::KIND_SEPARATOR;
@@ -65,7 +65,7 @@ impl<R: Runner> Driver<R> {
         };
         let Some(scenario) = &schedule.settings.scenario else { return Ok(effects) };
         let racing = execution.calls.get(scenario.racing_slots()).unwrap_or_default();
-        let mut calls: Vec<_> = racing.iter().filter_map(|call| call.name.0.split('(').next()).collect();
+        let mut calls: Vec<_> = racing.iter().map(|call| operation_of(&call.name.0)).collect();
         calls.sort_unstable();
         Ok([calls.join(PAIR_SEPARATOR), effects].join(KIND_SEPARATOR))
     }

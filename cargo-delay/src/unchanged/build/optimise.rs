@@ -1,4 +1,4 @@
-//! Optimises a dependency in which tests spend their time, and keeps the stack at each step as it is without optimisation.
+//! Optimises a crate in which tests spend their time, and keeps the stack at each step as it is without optimisation.
 //!
 //! The simulator knows a step by the functions on its stack, and traces name those functions. So a first call of rustc writes the
 //! crate's unoptimised IR, whose call graph shows which functions can lead to a step. The second call inlines only the others.

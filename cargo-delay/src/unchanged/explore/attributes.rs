@@ -4,7 +4,10 @@ use delay_driver::{
     execution::{Execution, Failure},
     mismatch::{Severity, is_failure, operation_of},
 };
-use delay_sim::{scenario::Status, wire::Fact};
+use delay_sim::{
+    scenario::{MAY_FAIL, Status},
+    wire::Fact,
+};
 
 /// The calls of `race` have names such as "call 1", and take wrappers instead of attributes.
 fn is_listed(name: &str) -> bool {
@@ -34,7 +37,8 @@ pub(super) fn suggest_attribute(execution: &Execution) -> Option<String> {
     let row = mismatch.wrong_racing_rows().min_by_key(|row| !is_failure(&row.raced))?;
     let name = operation_of(&row.name);
     if is_failure(&row.raced) {
-        return Some(help(name, "is documented to fail under contention", "may_fail"));
+        let is_marked = execution.calls.iter().any(|it| it.name.0 == row.name && it.result.0.starts_with(MAY_FAIL));
+        return (!is_marked).then(|| help(name, "is documented to fail under contention", "may_fail"));
     }
     let help = help(name, "is documented to be exact only while nothing else runs", "observation");
     is_listed(name).then(|| help + ", or `#[ignore_result]` if it should still race")

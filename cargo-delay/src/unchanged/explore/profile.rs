@@ -19,7 +19,7 @@ const SHARE_DIVISOR: usize = 10;
 const OUTSIDE_WORK_PER_SAMPLE: u64 = 16_000;
 
 /// From this many steps on, a cluster runs out of time before it has had its random incidents. Optimising tokio and the test's package
-/// takes about a minute once, and nearly doubles the number of incidents.
+/// takes about a minute once.
 const CLUSTER_STEPS_MIN: u32 = 20_000;
 
 /// A user who sets a shorter budget wants a quick answer.

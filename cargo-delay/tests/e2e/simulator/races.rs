@@ -74,6 +74,7 @@ fn a_race_fails_with_an_outcome_that_no_serial_order_has() {
         explore(&project, "200", &format!("--exact {test}")).ends_with(100).says(texts).does_not_say("main was last");
         project.delay(&["replay", &trace(&test), "--lib"]).ends_with(0).says(&["as recorded"]);
     }
+    explore(&project, "200", "racy_attempt_with_an_effect").ends_with(100).does_not_say("wrap it in `may_fail");
 }
 
 #[test]
