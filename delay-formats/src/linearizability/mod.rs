@@ -105,7 +105,7 @@ impl<S: Sequential> Checker<S> {
         self.check_limit()?;
         if self.calling.contains_key(client) {
             return Err(format!(
-                "{client} called {op:?} while its earlier call had not returned: a client that gives up a call must announce `abandon`, or continue under another name"
+                "{client} called {op:?} while its earlier call had not returned: a client that gives up a call must call `abandon`, or continue under another name"
             ));
         }
         let at = S::part(op);

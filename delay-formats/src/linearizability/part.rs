@@ -186,7 +186,7 @@ impl<S: Sequential> Part<S> {
             }
             if seen.count > limits::CONFIGURATIONS_MAX {
                 return Err(Refusal::Undecided(format!(
-                    "too many calls are pending at once: {} pending and {} abandoned calls have more than {} possible outcomes; use fewer clients, divide the object with `Sequential::part`, or announce `abandon` for a call that timed out",
+                    "too many calls are pending at once: {} pending and {} abandoned calls have more than {} possible outcomes; use fewer clients, divide the object with `Sequential::part`, or use `abandon` for a call that timed out",
                     self.pending.len(),
                     self.abandoned.len(),
                     grouped(limits::CONFIGURATIONS_MAX as u64)
