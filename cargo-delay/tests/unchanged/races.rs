@@ -290,6 +290,24 @@ fn racy_resize() {
     .check();
 }
 
+/// Only a large amount is checked in two steps, and the smaller amounts in turn would already have emptied the account.
+#[test]
+fn racy_amounts() {
+    operations! {
+        set_up {
+            let balance = Mutex::new(100);
+        }
+        withdraw(amount in 0..100) => {
+            let was_covered = *balance.lock().unwrap() >= amount;
+            let mut balance = balance.lock().unwrap();
+            let is_covered = if amount > 50 { was_covered } else { *balance >= amount };
+            *balance -= if is_covered { amount } else { 0 };
+            is_covered
+        },
+    }
+    .check();
+}
+
 #[test]
 fn sound_resize() {
     operations! {

@@ -94,6 +94,11 @@ fn correct_code_passes_and_the_result_says_what_was_masked() {
 }
 
 #[test]
+fn the_later_values_of_a_large_range_race_too() {
+    explore(&project(), "5000", "racy_amounts").ends_with(100).says(&["no serial order of", "withdraw("]);
+}
+
+#[test]
 fn a_failing_scenario_is_shrunk_and_printed_as_a_test_that_fails_too() {
     let project = project();
     let report = explore(&project, "2000", "racy_stack").ends_with(100).does_not_say("  then  ").stderr;

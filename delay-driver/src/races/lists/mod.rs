@@ -39,9 +39,8 @@ const RANDOM_CALLS_BEFORE_MAX: usize = 5;
 struct Generator<'a, R> {
     racer: Racer<'a, R>,
     sizes: Sizes,
-    /// The calls that may race from small states, and those among them that return in every state.
+    /// The calls that may race from small states.
     racing: Vec<usize>,
-    plain: Vec<usize>,
     /// The sequences of calls that observe a state.
     observers: Vec<Vec<usize>>,
     /// The results of all those calls in each known state.
@@ -56,8 +55,12 @@ struct Generator<'a, R> {
 
 impl<R: Runner> Generator<'_, R> {
     fn scenario(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Scenario {
-        let after = self.observers[self.racer.scenarios as usize % self.observers.len()].clone();
-        Scenario { after, ..self.racer.scenario(before, callers) }
+        self.observed_by(&self.observers, self.racer.scenario(before, callers))
+    }
+
+    /// The `observers` take turns from one scenario to the next.
+    fn observed_by(&self, observers: &[Vec<usize>], scenario: Scenario) -> Scenario {
+        Scenario { after: observers[self.racer.scenarios as usize % observers.len()].clone(), ..scenario }
     }
 
     /// The results of all observers after the calls `before`, unless some call does not return.
@@ -124,15 +127,21 @@ impl<R: Runner> Generator<'_, R> {
         ))
     }
 
+    /// Takes three random values of each large range, which may hold amounts instead of keys.
     fn random_scenario(&self) -> Scenario {
-        let mut below = self.racer.draws();
-        let before = (0..below(RANDOM_CALLS_BEFORE_MAX + 1)).filter_map(|_| self.plain.get(below(self.plain.len())));
+        let (mut below, Racer { calls, series, .. }) = (self.racer.draws(), &self.racer);
+        let positions = match series.iter().map(Vec::len).max() {
+            Some(longest @ 2..) => [longest; 3].map(&mut below),
+            _ => [0; 3],
+        };
+        let chosen = ranges::calls_at(series, &positions);
+        let racing = with_role(calls, &chosen, |role| role != Role::Observation);
+        let plain = with_role(calls, &racing, |role| !role.is_blocking());
+        let before = (0..below(RANDOM_CALLS_BEFORE_MAX + 1)).filter_map(|_| plain.get(below(plain.len())));
         let before = before.copied().collect();
         let shape = [&[1, 1][..], &[1, 1, 1], &[2, 1], &[2, 2], &[2, 1, 1]][below(5)];
-        self.scenario(
-            before,
-            shape.iter().map(|calls| (0..*calls).map(|_| self.racing[below(self.racing.len())]).collect()).collect(),
-        )
+        let callers = shape.iter().map(|count| (0..*count).map(|_| racing[below(racing.len())]).collect()).collect();
+        self.observed_by(&observers(calls, &chosen), self.racer.scenario(before, callers))
     }
 
     /// Returns whether the baseline is complete.
@@ -224,7 +233,6 @@ fn find_failures<R: Runner>(
         racer: Racer { driver, survey, calls, series, found: Vec::new(), scenarios: 0, has_cut_a_pair: false },
         sizes: Sizes::default(),
         observers: observers(calls, &small),
-        plain: with_role(calls, &racing, |role| !role.is_blocking()),
         states: HashSet::new(),
         unvisited: [Vec::new()].into(),
         state: (Vec::new(), racing.len() * racing.len()),
