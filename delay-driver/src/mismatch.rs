@@ -18,9 +18,13 @@ pub struct Mismatch {
 }
 
 /// One call, in the race and in the nearest serial order. Of a response, it has the status and the fields that differ.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct Row {
     pub name: String,
+    /// The status of the raced response, with any error of gRPC, GraphQL or JSON-RPC. Other rows have none.
+    pub status: Option<String>,
+    /// The paths of all fields that differ, including those that are not shown.
+    pub fields: Vec<String>,
     pub raced: String,
     pub serial: String,
     pub differs: bool,
@@ -41,8 +45,16 @@ impl Mismatch {
         self.rows[self.scenario.racing_slots()].iter().filter(|row| row.differs)
     }
 
+    pub(crate) fn has_panic(&self) -> bool {
+        self.rows.iter().any(|row| row.differs && row.raced.starts_with(PANICS))
+    }
+
+    pub(crate) fn has_hang(&self) -> bool {
+        self.rows.iter().any(|row| row.differs && row.raced == DOES_NOT_RETURN)
+    }
+
     pub fn severity(&self) -> Severity {
-        if self.rows.iter().any(|row| row.differs && (row.raced == DOES_NOT_RETURN || row.raced.starts_with(PANICS))) {
+        if self.has_hang() || self.has_panic() {
             Severity::HangOrPanic
         } else if self.wrong_racing_rows().any(|row| row.name.starts_with("try_") && is_failure(&row.raced)) {
             Severity::FailedAttempt

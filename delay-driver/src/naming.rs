@@ -12,21 +12,23 @@ use crate::{
 };
 use delay_formats::symptom::KIND_SEPARATOR;
 use delay_sim::{
-    scenario::{Call, Form, PANICS, REQUESTS, Status},
+    scenario::{Form, REQUESTS},
     wire::{Limits, Schedule},
 };
 use std::{collections::BTreeSet, io, time::Duration};
 
 /// The routes that differ from the nearest serial order, each with its status and a field that differs, but without values.
-fn effects_of_requests(mismatch: &Mismatch) -> String {
+pub(crate) fn effects_of_requests(mismatch: &Mismatch) -> String {
     let mut effects = BTreeSet::new();
     // Which of the racing responses differs depends on the serial order, so they count together.
     let racing = Some(&mismatch.rows[mismatch.scenario.racing_slots()]).filter(|it| it.iter().any(|row| row.differs));
-    for Row { name, raced, .. } in mismatch.rows.iter().filter(|row| row.differs).chain(racing.unwrap_or_default()) {
-        let status = raced.split(' ').next().filter(|word| matches!(word.parse(), Ok(100..600_u16)));
-        let route = status.map_or_else(|| name.clone(), |status| format!("{name} {status}"));
-        let is_field = |word: &&str| status.is_some() && !word.contains(|it: char| it.is_ascii_digit() || it == '"');
-        let fields: Vec<_> = raced.split(' ').filter_map(|word| word.strip_suffix(':')).filter(is_field).collect();
+    for Row { name, status, fields, .. } in
+        mismatch.rows.iter().filter(|row| row.differs).chain(racing.unwrap_or_default())
+    {
+        let route = status.as_ref().map_or_else(|| name.clone(), |status| format!("{name} {status}"));
+        // A key with a digit or a space may be data, such as an id, which differs from run to run.
+        let is_stable = |path: &&String| !path.contains(|it: char| it.is_ascii_digit() || it == '"' || it == ' ');
+        let fields: Vec<_> = fields.iter().filter(|path| status.is_some() && is_stable(path)).collect();
         effects.extend(fields.iter().map(|field| format!("{route} {field}")));
         effects.extend(fields.is_empty().then_some(route));
     }
@@ -34,11 +36,10 @@ fn effects_of_requests(mismatch: &Mismatch) -> String {
 }
 
 /// Results depend on the state before the race, so a list of operations has only three effects.
-fn effect_of_operations(mismatch: &Mismatch, calls: &[Call]) -> &'static str {
-    let differing = || calls.iter().zip(&mismatch.rows).filter(|(_, row)| row.differs).map(|(call, _)| call);
-    if differing().any(|call| call.result.0.starts_with(PANICS)) {
+fn effect_of_operations(mismatch: &Mismatch) -> &'static str {
+    if mismatch.has_panic() {
         "panic"
-    } else if differing().any(|call| call.status == Status::Pending) {
+    } else if mismatch.has_hang() {
         "hang"
     } else {
         "wrong result"
@@ -60,7 +61,7 @@ impl<R: Runner> Driver<R> {
     fn symptom(&self, schedule: &Schedule, execution: &Execution) -> io::Result<String> {
         let effects = match &execution.mismatch {
             Some(mismatch) if mismatch.scenario.race == REQUESTS => effects_of_requests(mismatch),
-            Some(mismatch) => effect_of_operations(mismatch, &execution.calls).to_owned(),
+            Some(mismatch) => effect_of_operations(mismatch).to_owned(),
             None => self.runner.symptom(execution, &self.expected_panics())?,
         };
         let Some(scenario) = &schedule.settings.scenario else { return Ok(effects) };

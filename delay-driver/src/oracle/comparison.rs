@@ -47,13 +47,9 @@ pub(super) struct Comparison {
 }
 
 fn listed(differences: &[Difference], show: impl Fn(&[String; 2]) -> String) -> String {
-    let field = |Difference { path, sides }: &Difference| match path
-        .strip_prefix(".body")
-        .unwrap_or(path)
-        .trim_start_matches(['.', '[', ']'])
-    {
-        "" => show(sides),
-        path => format!("{path}: {}", show(sides)),
+    let field = |difference: &Difference| match difference.field() {
+        None => show(&difference.sides),
+        Some(path) => format!("{path}: {}", show(&difference.sides)),
     };
     let mut fields: Vec<String> = differences.iter().take(FIELDS_MAX).map(field).collect();
     fields.dedup();
@@ -63,7 +59,7 @@ fn listed(differences: &[Difference], show: impl Fn(&[String; 2]) -> String) -> 
 
 fn row(parts: [&Observed; 2], differs: bool, details: impl Fn(usize) -> String) -> Row {
     let [raced, serial] = [0, 1].map(|side| format!("{} {}", parts[side].head, details(side)).trim().to_owned());
-    Row { name: parts[0].name.clone(), raced, serial, differs }
+    Row { name: parts[0].name.clone(), status: parts[0].status(), fields: Vec::new(), raced, serial, differs }
 }
 
 /// Shows the heads of two `parts`, and if those are equal, the fields of their masked `values` that differ.
@@ -72,7 +68,8 @@ fn row_of_fields(parts: [&Observed; 2], values: [&Value; 2], leeway: &Leeway) ->
         return row(parts, true, |_| String::new());
     }
     let found = differences("", values[0], values[1], &|key, raced, serial| leeway.is_renamed(key, raced, serial));
-    row(parts, !found.is_empty(), |side| listed(&found, |sides| sides[side].clone()))
+    let fields = found.iter().filter_map(Difference::field).map(str::to_owned).collect();
+    Row { fields, ..row(parts, !found.is_empty(), |side| listed(&found, |sides| sides[side].clone())) }
 }
 
 /// How the two sides of a failed `assert_eq!` differ, if they are compared like responses.

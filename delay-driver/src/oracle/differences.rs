@@ -17,6 +17,14 @@ pub(super) struct Difference {
     pub(super) sides: [String; 2],
 }
 
+impl Difference {
+    /// The path within a body, or the name of a header. It is `None` if the whole value differs.
+    pub(super) fn field(&self) -> Option<&str> {
+        let path = self.path.strip_prefix(".body").unwrap_or(&self.path);
+        Some(path.trim_start_matches(['.', '[', ']'])).filter(|path| !path.is_empty())
+    }
+}
+
 fn outline(value: &Value) -> String {
     match value {
         Value::Word(word) => word.clone(),

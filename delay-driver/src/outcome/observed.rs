@@ -140,6 +140,11 @@ impl Observed {
         Self { name: "the test".to_owned(), head, value, ..Self::default() }
     }
 
+    /// The head, if this is an HTTP response.
+    pub(crate) fn status(&self) -> Option<String> {
+        matches!(self.head.split(' ').next()?.parse(), Ok(100..600_u16)).then(|| self.head.clone())
+    }
+
     /// What a response says about success or refusal: its head, and where it redirects to.
     pub(crate) fn kind(&self) -> (&str, Option<String>) {
         (&self.head, self.value.field("location").map(|target| route(&target.to_string())))

@@ -4,6 +4,7 @@ use crate::{
     budget::Budget,
     driver::{Driver, Runner},
     execution::{Execution, Failure},
+    naming::effects_of_requests,
 };
 use delay_sim::{
     http::{BODY_BYTES_MAX, Message},
@@ -139,6 +140,18 @@ fn requests_are_a_finding_exactly_if_no_serial_order_has_their_effects_and_their
         }
     }
     assert!(["GET /a", "the service sends POST /a", "the test"].iter().all(|it| causes.contains(*it)), "{causes:?}");
+}
+
+#[test]
+fn the_name_of_a_finding_has_all_fields_that_differ_and_none_of_their_values() {
+    let execution = race(|order, _| {
+        let word = if order.is_some() { "right" } else { "error: wrong" };
+        let body = ["a", "b", "c", "d", "user-7"].map(|key| format!(r#""{key}":"{word}""#)).join(",");
+        let post = exchange(Source::Request, POST, "201");
+        vec![post.clone(), post, exchange(Source::Request, GET, &format!("200 {{{body}}}"))]
+    });
+    let effects = effects_of_requests(execution.mismatch.as_ref().unwrap());
+    assert_eq!(effects, "GET /a 200 a; GET /a 200 b; GET /a 200 c; GET /a 200 d");
 }
 
 /// Whether `raced` is a finding, given the `serial` outcomes of one and of two copies. An outcome has the responses to the copies

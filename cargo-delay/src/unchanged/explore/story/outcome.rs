@@ -136,12 +136,7 @@ mod tests {
         let response = |signature: &str, message| {
             format!("303 set-cookie.flash: {}{message}; HttpOnly; SameSite=Lax", signature.repeat(60))
         };
-        let row = Row {
-            name: String::new(),
-            raced: response("a", "changed"),
-            serial: response("b", "incorrect"),
-            differs: true,
-        };
+        let row = Row { raced: response("a", "changed"), serial: response("b", "incorrect"), ..Row::default() };
         let [raced, serial] = results(&row);
         assert_eq!(raced, "..t-cookie.flash: aaaa..aaaaaaaaaaaaaaaaaaaaachanged; HttpOnly; Same..");
         assert_eq!(serial, "..t-cookie.flash: bbbb..bbbbbbbbbbbbbbbbbbbincorrect; HttpOnly; Same..");
