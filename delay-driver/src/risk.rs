@@ -60,7 +60,7 @@ risks! {
     Flavor {
         name: "flavor",
         help: "A test that was written for one thread runs on several",
-        assumption: "the test runs on one thread (current_thread), but this schedule needs several threads",
+        assumption: "the test runs on one thread (current_thread), but this schedule needs several threads, as under `#[tokio::main]`",
         control: Control::OffWith(Switch::AsWritten),
         search: Search::Any,
         occurs_in: |it| it.has(Fact::IsConverted),

@@ -132,7 +132,7 @@ fn run_plans(
         let what = match slow {
             Slow::Model => {
                 optimise::request(workspace)?;
-                "the search, because the tests need more speed".to_owned()
+                "the search, because the tests take long and the profile sets no `opt-level`".to_owned()
             }
             Slow::Dependencies(crates) => format!("{}, where tests spend their time", crates.join(", ")),
         };

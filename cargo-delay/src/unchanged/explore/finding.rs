@@ -239,7 +239,7 @@ impl Session<'_> {
             format!("`--strict` or `--deny {kinds}` makes it fail the run.")
         };
         let limits = if risk == Risk::Outages { limits_to_state(found.schedule.injections()) } else { String::new() };
-        format!("{limits}{denial} To accept this finding, use `--accept-risks`, or add to {file}:\n{lines}")
+        format!("{limits}{denial} If it is harmless in production, use `--accept-risks`, or add to {file}:\n{lines}")
     }
 
     pub(super) fn story<'e>(&self, execution: &'e Execution) -> io::Result<Story<'e>> {
