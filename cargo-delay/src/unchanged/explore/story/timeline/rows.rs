@@ -133,7 +133,9 @@ fn fold<'a>(activities: &'a [Activity], rows: impl Iterator<Item = (Row<'a>, usi
         }
         let content = |part: &&'a Activity| {
             let it = if part.act == Act::Receive { &activities[part.source] } else { *part };
-            (part.act, it.host, it.peer, it.fate, it.is_held, it.site.own, it.length, &it.bytes.0, &it.text.0)
+            // On loopback, only the port tells the receivers apart.
+            let receiver = (it.peer, (it.host == it.peer).then_some(it.port));
+            (part.act, it.host, receiver, it.fate, it.is_held, it.site.own, it.length, &it.bytes.0, &it.text.0)
         };
         let mut key: Vec<_> = row.parts.iter().map(content).collect();
         key.sort_unstable();
@@ -223,6 +225,15 @@ mod tests {
         all.push(act(Act::Panic, 100, 0));
         let sizes: Vec<_> = rows(&all, "", |_| true).iter().map(|row| (row.parts.len(), row.repeats.len())).collect();
         assert_eq!(sizes, [(30, 97), (30, 0), (30, 0), (1, 0)]);
+    }
+
+    #[test]
+    fn retries_on_loopback_are_folded_by_their_port() {
+        let retry = |time| Activity { port: [80, 81][time as usize % 2], ..act(Act::Send, time, 0) };
+        let all: Vec<_> = (0..13).map(retry).collect();
+        let folded: Vec<_> =
+            rows(&all, "", |_| true).iter().map(|row| (row.parts[0].port, row.repeats.len())).collect();
+        assert_eq!(folded, [(80, 4), (81, 4), (80, 0), (81, 0), (80, 0)]);
     }
 
     #[test]
