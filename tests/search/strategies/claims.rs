@@ -169,11 +169,11 @@ fn claims_hold(seeds: std::ops::Range<u64>) -> usize {
 
 #[test]
 fn no_schedule_within_a_claim_fails() {
-    claims_hold(0..6);
+    claims_hold(0..2);
 }
 
 #[test]
 #[ignore = "weekly tier"]
 fn no_schedule_within_the_claims_of_many_programs_fails() {
-    assert!(claims_hold(6..46) > 0, "no claim could have been false");
+    assert!(claims_hold(2..46) > 0, "no claim could have been false");
 }

@@ -214,13 +214,24 @@ fn merge(shards: &[Report]) -> (Coverage, Stop) {
 
 #[test]
 fn shards_divide_the_sweep_and_lose_no_outcome() {
-    for seed in 0..4 {
+    check_divided_sweeps(0..1);
+}
+
+#[test]
+#[ignore = "weekly tier"]
+fn shards_lose_no_outcome_of_the_other_kinds_of_fault() {
+    check_divided_sweeps(1..4);
+}
+
+fn check_divided_sweeps(seeds: std::ops::Range<u64>) {
+    for seed in seeds {
         let cluster = Cluster { fatal_round: None, ..Cluster::generate(seed) };
         let checker = cluster.sweeper();
         let (all_logs, shard_logs) = (Logs::default(), Logs::default());
         let whole = checker.check(|| cluster.run(Logs::default()));
         let shards = [1, 2].map(|number| checker.shard(number, 2).check(|| cluster.run(shard_logs.clone())));
-        let per_second = |report: &Report| report.coverage.probed * 1_000_000_000 / reach(report).unwrap();
+        let per_second =
+            |report: &Report| report.coverage.probed * 1_000_000_000 / reach(report).expect("the program never ends");
         assert!(shards.iter().all(|shard| per_second(shard) < per_second(&whole)), "{cluster:?}");
         // Trials end at different times, so only the heartbeats of the first two seconds are compared.
         let (end, nanos) = (Duration::from_secs(2), 2_000_000_000);
@@ -228,13 +239,14 @@ fn shards_divide_the_sweep_and_lose_no_outcome() {
         assert!(!cluster.brute_force(nanos, Some(nanos), &all_logs));
         let is_early = |(_, from, round): &(usize, usize, u32)| cluster.periods[*from] * (round - 1) < end;
         let early = |log: Vec<_>| log.into_iter().filter(is_early).collect::<BTreeSet<_>>();
-        let [all, divided] =
-            [all_logs, shard_logs].map(|logs| logs.lock().unwrap().drain(..).map(early).collect::<BTreeSet<_>>());
+        let [all, divided] = [all_logs, shard_logs]
+            .map(|logs| logs.lock().expect("no holder has panicked").drain(..).map(early).collect::<BTreeSet<_>>());
         assert_eq!(all.difference(&divided).next(), None, "{cluster:?}");
     }
 }
 
 #[test]
+#[ignore = "weekly tier"]
 fn no_fault_within_the_merged_claim_of_shards_leads_to_a_failure() {
     let (mut found, mut claims) = (0, 0);
     for (seed, round) in [(0, 2), (1, 3), (2, 4), (3, 5), (0, 12), (1, 200)] {
