@@ -58,7 +58,8 @@ impl Summary {
         all.accepted += accepted;
         all.left_out += left_out;
         all.has_writes |= has_writes;
-        self.needs_pairs |= has_writes && story.terms.as_ref().is_some_and(|(terms, _)| terms.error_if_open.is_some());
+        let is_open_an_error = story.terms.as_ref().is_some_and(|(terms, _)| terms.error_if_open.is_some());
+        self.needs_pairs |= has_writes && (story.denies_open || is_open_an_error);
     }
 
     /// Whether the run is inconclusive, because it has sent writing requests and has neither raced nor accepted a pair.

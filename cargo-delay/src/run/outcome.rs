@@ -57,6 +57,8 @@ pub(crate) struct Story {
     pub(crate) pairs: Option<Pairs>,
     /// `--strict` fails the run for this `RISK` or `OPEN`.
     pub(crate) is_denied: bool,
+    /// `--strict` allows no inconclusive result for this test.
+    pub(crate) denies_open: bool,
     /// The end.
     pub(crate) finished: Option<Finished>,
     /// Why what was told cannot be trusted.

@@ -21,6 +21,7 @@ pub(crate) fn allows_open(finished: &Finished) -> bool {
 pub(crate) fn judge(run: &mut TestRun, allowed: Allowed) {
     let (status, story) = (run.status(), &mut run.story);
     let stale_pin = story.warnings.iter().find(|warning| warning.contains(STALE));
+    story.denies_open = !allowed.open;
     match status {
         Status::Risk(_) => story.is_denied = !allowed.risk || stale_pin.is_some(),
         Status::Unfinished => story.is_denied = !allowed.open || stale_pin.is_some(),

@@ -245,9 +245,13 @@ fn a_test_or_a_run_whose_requests_are_not_raced_is_inconclusive() {
     let told = explore(&project, "3", &format!("{words} -v --message-format json")).ends_with(0);
     assert!(told.stdout.contains(r#""request-pairs":{"accepted":0,"inconclusive":true,"left-out":1,"raced":0}"#));
     told.says(&["1 pair left out", "warning: the run is inconclusive"]);
-    let strict = format!("{words} --inconclusive deny");
-    explore(&project, "3", &strict).ends_with(100).says(&["error: the run is inconclusive"]);
+    let strict = ["--inconclusive deny", "--strict"].map(|flag| format!("{words} {flag}"));
+    for words in &strict {
+        explore(&project, "3", words).ends_with(100).says(&["error: the run is inconclusive"]);
+    }
     project
         .write(".config/delay.toml", "[[overrides]]\nfilter = 'all()'\naccept-races = ['POST /mails & POST /mails']");
-    explore(&project, "3", &strict).ends_with(0).says(&["0 pairs raced, 1 accepted"]);
+    for words in &strict {
+        explore(&project, "3", words).ends_with(0).says(&["0 pairs raced, 1 accepted"]);
+    }
 }
