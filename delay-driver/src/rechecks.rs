@@ -56,7 +56,9 @@ impl<R: Runner> Driver<R> {
         let (expected_panics, is_late) = (self.expected_panics(), failure.has(Fact::IsLate));
         let is_known = self.outside.confirmed.iter().any(|it| it.ends_like(failure, &expected_panics));
         let pace = if is_late { Pace::All } else { Pace::Sleeps };
-        if limits.pace >= pace || !failure.has(Fact::SkipsRealTime) || is_known {
+        // The simulator notes no skipped time before the first connection, but a late task moves the date ahead there too.
+        let is_ahead = failure.has(Fact::SkipsRealTime) || is_late && failure.has(Fact::UsesServer);
+        if limits.pace >= pace || !is_ahead || is_known {
             return Ok(None);
         }
         let mut budget = Budget { pace, ..self.budget };

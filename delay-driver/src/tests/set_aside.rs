@@ -91,6 +91,16 @@ fn each_reason_has_its_count_and_an_example_that_fails_again() {
 }
 
 #[test]
+fn a_task_that_is_late_before_the_first_connection_is_checked_in_real_time() {
+    let facts: Facts = &[(Fact::IsLate, "19"), (Fact::UsesServer, "")];
+    for (facts, is_checked) in [(facts, true), (&facts[..1], false), (&facts[1..], false)] {
+        let mut driver = Driver::new(Failing { facts, ..PLAIN }, Budget::default());
+        driver.run_to_end(&delayed_at(0, &settings())).unwrap();
+        assert_eq!(driver.set_aside.counts() == [(Excuse::VirtualTime, 1)].into(), is_checked, "{facts:?}");
+    }
+}
+
+#[test]
 fn no_reason_excuses_a_fatal_signal_or_a_replay() {
     for excuse in Excuse::ALL {
         for (status, settings) in [(SIGSEGV, settings()), (FAILED, settings().with(Switch::NoExcuses))] {
