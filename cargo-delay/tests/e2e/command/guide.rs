@@ -1,9 +1,12 @@
 //! The test at the top of a chapter of the guide fails with the output that the chapter quotes.
 
-use crate::support::project::Project;
+use crate::support::{
+    guide::{first_block, quoted_output},
+    project::Project,
+};
 
 /// Each chapter, with the name that its test's file has in the quoted output.
-const CHAPTERS: [(&str, &str); 9] = [
+const CHAPTERS: [(&str, &str); 10] = [
     ("counter", include_str!("../../../../docs/guide/first-test.md")),
     ("sum", include_str!("../../../../docs/guide/from-tokio.md")),
     ("bank", include_str!("../../../../docs/guide/failures.md")),
@@ -12,13 +15,9 @@ const CHAPTERS: [(&str, &str); 9] = [
     ("versions", include_str!("../../../../docs/guide/consensus-libraries.md")),
     ("threads", include_str!("../../../../docs/guide/threads.md")),
     ("votes", include_str!("../../../../docs/guide/explorers-and-searches.md")),
+    ("startup", include_str!("../../../../docs/guide/traces-and-pins.md")),
     ("config", include_str!("../../../../docs/guide/what-is-controlled.md")),
 ];
-
-fn first_block<'a>(chapter: &'a str, language: &str) -> &'a str {
-    let (_, block) = chapter.split_once(&format!("```{language}")).unwrap().1.split_once('\n').unwrap();
-    block.split_once("```").unwrap().0
-}
 
 #[test]
 fn the_chapters_quote_what_their_tests_print() {
@@ -31,8 +30,6 @@ fn the_chapters_quote_what_their_tests_print() {
     let mut outcome =
         project.delay(&["test", "--test=all", "--jobs=1", "--budget=1h", "--no-fail-fast"]).ends_with(100);
     for (_, chapter) in CHAPTERS {
-        let rows = first_block(chapter, "console").lines().skip(1).filter(|row| *row != "..");
-        let columns: Vec<&str> = rows.flat_map(|row| row.split("  ")).map(str::trim).collect();
-        outcome = outcome.says(&columns);
+        outcome = outcome.says(&quoted_output(chapter));
     }
 }

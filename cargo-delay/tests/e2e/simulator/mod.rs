@@ -7,6 +7,7 @@ mod clusters;
 mod delay_bound;
 mod disk;
 mod exports;
+mod guide;
 mod incidents;
 mod optimiser;
 mod options;

@@ -2,6 +2,7 @@
 
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 pub(crate) mod browser;
+pub(crate) mod guide;
 pub(crate) mod project;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64", not(delay_portable)))]
 pub(crate) mod simulator;
