@@ -381,15 +381,24 @@ mod long {
         stress(|| ());
     }
 
-    #[test]
-    fn races_where_it_was_alone() {
+    fn lose_an_update_after(updates: u32) {
         let count = AtomicU32::new(0);
         let add = || count.store(count.load(SeqCst) + 1, SeqCst);
         // Steps count from the second thread on.
         thread::spawn(|| ()).join().unwrap();
-        (0..100_000).for_each(|_| add());
+        (0..updates).for_each(|_| add());
         thread::scope(|scope| drop([scope.spawn(add), scope.spawn(add)]));
-        assert!(count.load(SeqCst) == 100_002, "the last update is lost");
+        assert!(count.load(SeqCst) == updates + 2, "the last update is lost");
+    }
+
+    #[test]
+    fn races_where_it_was_alone() {
+        lose_an_update_after(100_000);
+    }
+
+    #[test]
+    fn fills_the_log_before_its_race() {
+        lose_an_update_after(600_000);
     }
 
     #[test]

@@ -50,5 +50,5 @@ pub(crate) fn reply(scheduler: &mut Scheduler, devices: &mut Devices) {
         scheduler.facts.learn(Fact::Samples, &samples::all().to_string());
     }
     let mut out = BufWriter::with_capacity(1 << 15, file);
-    let _ = report::replies(scheduler, devices).iter().try_for_each(|reply| writeln!(out, "{reply}"));
+    let _ = report::replies(scheduler, devices).try_for_each(|reply| writeln!(out, "{reply}"));
 }

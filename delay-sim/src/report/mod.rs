@@ -18,7 +18,7 @@ use crate::{
 use offers::Offers;
 
 /// The answer to the request.
-pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> Vec<Reply> {
+pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl Iterator<Item = Reply> + use<> {
     judge(scheduler, devices);
     learn_from_log(scheduler);
     let of_entry =
@@ -29,22 +29,23 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> Vec<R
     } else {
         scheduler.history.log.entries.iter().filter(is_in_any_execution).map(of_entry).fold(0, mix)
     };
-    let mut replies = if scheduler.limits.is_narrated {
+    // This list can hold a million events. Appending to it would double its capacity, and exhaust the simulator's heap.
+    let mut from_log = if scheduler.limits.is_narrated {
         events(scheduler, devices)
     } else if scheduler.is_light {
         Vec::new()
     } else {
         Offers::new(scheduler).offers()
     };
-    nodes::tell_of_nodes(scheduler, &devices.hosts, &mut replies);
-    replies.extend(devices.race.race_replies(scheduler));
+    let activities = nodes::tell_of_nodes(scheduler, &devices.hosts, &mut from_log);
+    let mut replies = devices.race.race_replies(scheduler);
     replies.extend(scheduler.delays.sweep.done.iter().copied().map(Reply::Swept));
     replies.extend(scheduler.history.taken.iter().cloned().map(Reply::Taken));
     replies.extend(scheduler.facts.iter().map(|(fact, text)| Reply::Fact(fact, text.to_owned())));
     let (steps, nanoseconds) =
         scheduler.cut_at.map_or((scheduler.steps, scheduler.clock.now()), |time| (scheduler.limits.steps, time));
     replies.push(Reply::Totals(Totals { steps, nanoseconds, digest }));
-    replies
+    from_log.into_iter().chain(activities.into_iter().map(Reply::Activity)).chain(replies)
 }
 
 /// Collects the facts that the history and the devices can tell only at the end.

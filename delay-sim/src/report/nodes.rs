@@ -8,9 +8,9 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-/// Renames the tasks of nodes in the `replies`. Adds the timeline if the execution has an incident, or nodes that use the network.
-pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &mut Vec<Reply>) {
-    let Some(timeline) = scheduler.kernel.timeline.take() else { return };
+/// Renames the tasks of nodes in the `replies`. Returns the timeline if the execution has an incident, or nodes that use the network.
+pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &mut [Reply]) -> Vec<Activity> {
+    let Some(timeline) = scheduler.kernel.timeline.take() else { return Vec::new() };
     rename_tasks(scheduler, hosts, replies);
     let talks = |it: &Activity| {
         matches!(it.act, Act::Send | Act::Failure) && (hosts.is_node(it.host) || hosts.is_node(it.peer))
@@ -18,8 +18,9 @@ pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &
     if scheduler.is_incident || timeline.activities.iter().any(talks) {
         let names = (0..=hosts.nodes.len()).map(|host| Text(hosts.name(host).to_owned()).to_string() + "\t");
         scheduler.facts.set(Fact::Hosts, names.collect());
-        replies.extend(timeline.activities.into_iter().map(Reply::Activity));
+        return timeline.activities;
     }
+    Vec::new()
 }
 
 /// `store/task 3` is the third task of the node `store`. The numbers go on after a restart.

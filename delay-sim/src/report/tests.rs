@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 fn execute(schedule: Schedule, threads: &[&[Op]]) -> (Outcome, Vec<Reply>) {
     let mut scheduler = start(schedule);
     let mut devices = Devices::new(&scheduler.schedule, scheduler.limits);
-    (run(&mut scheduler, threads), replies(&mut scheduler, &mut devices))
+    (run(&mut scheduler, threads), replies(&mut scheduler, &mut devices).collect())
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn a_narrated_execution_is_the_same_and_says_who_waits_where() {
     scheduler.limits.is_narrated = true;
     let mut devices = Devices::new(&scheduler.schedule, scheduler.limits);
     run(&mut scheduler, &threads);
-    let narrated = replies(&mut scheduler, &mut devices);
+    let narrated: Vec<_> = replies(&mut scheduler, &mut devices).collect();
     let events = narrated.iter().filter_map(|reply| if let Reply::Event(event) = reply { Some(event) } else { None });
     assert_eq!(
         events.map(|event| (&*event.process, event.kind, event.site.own)).collect::<Vec<_>>(),

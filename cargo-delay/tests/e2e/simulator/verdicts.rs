@@ -58,6 +58,16 @@ fn a_race_is_found_and_reported_at_the_end_of_a_long_test() {
 }
 
 #[test]
+#[ignore = "weekly tier"]
+fn a_race_is_reported_after_more_events_than_the_log_holds() {
+    let aligned_rows = ["\n       5  main ", "\n          -- thread "];
+    explore_in(&GATE, "--samples 40 long::fills_the_log")
+        .ends_with(100)
+        .says(&["the last update is lost", "and 1 delay"])
+        .says(&aligned_rows);
+}
+
+#[test]
 fn a_risk_fails_the_run_only_if_it_is_denied() {
     let kinds = ["gate::risks::flavor: flavor", "short_io: short-io", "task_panics: task-panics"];
     let told = explore_in(&GATE, "--samples 200 risks::").ends_with(0).says(&kinds);

@@ -85,6 +85,8 @@ impl Story<'_> {
             .unwrap_or(0);
         let texts =
             measured().map(|(_, note, _)| note.text.len()).filter(|it| *it <= TEXT_COLUMNS_MAX).max().unwrap_or(0);
+        let digits = rows.last().map_or(0, |(_, note, _)| note.step.to_string().len()).max(6);
+        let indent = " ".repeat(digits + 3);
         let (mut ranks, marks_races) = (HashMap::new(), !self.is_about_faults());
         for (at, Note { step, process, text, place, .. }, rank) in &rows {
             let line = &self.lines[*at];
@@ -99,15 +101,20 @@ impl Story<'_> {
             let mark = if marks_races && line.races || is_panic || differences.contains(at) { '>' } else { ' ' };
             let text = console::truncate_str(text, if is_panic { MESSAGE_COLUMNS_MAX } else { usize::MAX }, "...");
             let row = match line.event.kind {
-                Kind::Deviation if place.is_empty() => format!("         -- {process} {text}"),
-                Kind::Deviation if line.near.is_some() => format!("         -- {process} {text}, {place}"),
-                Kind::Deviation => format!("         -- {process} {text}, at {place}"),
-                _ => format!("{mark}{step:6}  {process:names$}  {text:texts$}  {place}"),
+                Kind::Deviation if place.is_empty() => format!("{indent}-- {process} {text}"),
+                Kind::Deviation if line.near.is_some() => format!("{indent}-- {process} {text}, {place}"),
+                Kind::Deviation => format!("{indent}-- {process} {text}, at {place}"),
+                _ => format!("{mark}{step:digits$}  {process:names$}  {text:texts$}  {place}"),
             };
             page.push(&row, *rank);
             if line.shows_callers || matches!(line.event.kind, Kind::Selects | Kind::Branch) && differences.contains(at)
             {
-                page.push_callers(12, line.within.first().map_or(&[], Within::frames), &line.frames, *rank);
+                page.push_callers(
+                    indent.len() + 3,
+                    line.within.first().map_or(&[], Within::frames),
+                    &line.frames,
+                    *rank,
+                );
             }
         }
         if let Some((at, _, rank)) =
