@@ -40,13 +40,22 @@ async fn a_broken_connection_is_replaced() {
     assert_eq!(pool.state().connections, 1);
 }
 
+/// The task that connects waits in the LIFO slot of its caller's worker, so its wake-up cannot come too early.
+#[tokio::test]
+async fn a_pool_of_two_serves_two_tasks_at_once() {
+    let pool = Pool::builder().max_size(2).build(Manager).await.unwrap();
+    race(get(pool.clone()), get(pool)).await;
+}
+
 mod bugs {
     use super::*;
+    use tokio::{runtime::Handle, task};
 
     /// Callers start to wait only after they have unlocked the pool, and `Notify` stores one wake-up at most.
     #[tokio::test]
-    async fn a_pool_of_two_serves_two_callers_at_once() {
+    async fn a_pool_of_two_serves_two_threads_at_once() {
         let pool = Pool::builder().max_size(2).build(Manager).await.unwrap();
-        race(get(pool.clone()), get(pool)).await;
+        let caller = |pool| task::spawn_blocking(|| Handle::current().block_on(get(pool)));
+        tokio::try_join!(caller(pool.clone()), caller(pool)).unwrap();
     }
 }
