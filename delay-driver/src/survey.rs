@@ -4,9 +4,9 @@
 //! that condition, so that the risk hides no failure. After a finding that is accepted at once, it goes on with the condition.
 
 use crate::{
-    driver::{Divergence, Driver, Runner},
+    driver::{Driver, Runner},
     execution::Execution,
-    minimise::{Finding, confirm},
+    minimise::{Finding, Unconfirmed, confirm},
     random_incidents::Incidents,
     risk::{Risk, Search},
     search::Searched,
@@ -28,8 +28,8 @@ const INTENDED_PANIC_SEEDS: u64 = 8;
 pub enum Stop {
     /// A finding fails the test: it needs no risk, or only denied ones.
     Failed(Box<Finding>),
-    /// A schedule has failed, and does not fail again.
-    NotRepeatable(Divergence),
+    /// A schedule has failed, and its repetition has not confirmed the failure.
+    Unconfirmed(Unconfirmed),
     /// The default schedule has passed at first, and fails like this when it is run again.
     DefaultFailsLater(Rc<Execution>),
     /// The default schedule does not pass. The cause may be the test, or something that is not simulated.
@@ -259,7 +259,7 @@ impl Survey {
         failure: &Execution,
         origin: &str,
     ) -> Result<Finding, Stop> {
-        let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::NotRepeatable)?;
+        let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::Unconfirmed)?;
         // A server that is broken, or full of what earlier schedules have left, makes every schedule fail.
         if self.first.has(Fact::UsesServer) {
             driver.check_default(&self.default)?;

@@ -5,7 +5,7 @@ mod incident;
 use crate::{
     budget::Budget,
     driver::{Divergence, Driver, Runner},
-    execution::Execution,
+    execution::{Execution, Outcome},
     risk::{Risk, Search},
     search::find_execution,
     strategies::Sampler,
@@ -69,13 +69,32 @@ impl Finding {
     }
 }
 
-/// Minimises a `schedule` that has ended in `failure`. The inner error says that the failure does not repeat.
+/// Why a failing schedule is no finding.
+#[derive(Debug)]
+pub enum Unconfirmed {
+    /// The failure does not repeat.
+    Diverges(Divergence),
+    /// The narrated execution has no verdict, for this reason. Recording the events can exceed a limit of time or memory.
+    NoVerdict(String),
+}
+
+impl Unconfirmed {
+    /// What has happened to the schedule, as the predicate of a sentence.
+    pub fn explanation(&self) -> String {
+        match self {
+            Self::Diverges(_) => "failed once, but passed when it was repeated".to_owned(),
+            Self::NoVerdict(why) => format!("failed, but could not be repeated for its report: {why}"),
+        }
+    }
+}
+
+/// Minimises a `schedule` that has ended in `failure`, and repeats the failure with all of its events.
 pub fn confirm<R: Runner>(
     driver: &mut Driver<R>,
     schedule: &Schedule,
     failure: &Execution,
     origin: &str,
-) -> io::Result<Result<Finding, Divergence>> {
+) -> io::Result<Result<Finding, Unconfirmed>> {
     let (now, time_left) = (driver.runner.elapsed(), driver.time_left());
     let mut minimiser = Minimiser {
         driver: &mut *driver,
@@ -109,7 +128,10 @@ pub fn confirm<R: Runner>(
     {
         return Ok(Ok(Finding::new(schedule, execution, origin)));
     }
-    driver.find_divergence(&schedule).map(Err)
+    Ok(Err(match &execution.outcome {
+        Outcome::Unknown(why) => Unconfirmed::NoVerdict(why.clone()),
+        _ => Unconfirmed::Diverges(driver.find_divergence(&schedule)?),
+    }))
 }
 
 struct Minimiser<'a, R> {

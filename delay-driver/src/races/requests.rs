@@ -257,8 +257,8 @@ impl<R: Runner> Racer<'_, R> {
             searched = self.search_scenario(name, &swapped, is_quick, parts)?;
         }
         let finding = match confirmed(self.driver, &searched, &format!("found in the race of {name}")) {
-            Err(Stop::NotRepeatable(_)) => {
-                self.survey.races.doubt(format!("a schedule of {name} failed once, but passed when it was repeated"));
+            Err(Stop::Unconfirmed(why)) => {
+                self.survey.races.doubt(format!("a schedule of {name} {}", why.explanation()));
                 return Ok(false);
             }
             finding => finding?,

@@ -33,7 +33,7 @@ pub(super) fn confirmed<R: Runner>(
     origin: &str,
 ) -> Result<Option<Finding>, Stop> {
     let Some((schedule, execution)) = &searched.found else { return Ok(None) };
-    confirm(driver, schedule, execution, origin)?.map(Some).map_err(Stop::NotRepeatable)
+    confirm(driver, schedule, execution, origin)?.map(Some).map_err(Stop::Unconfirmed)
 }
 
 /// Runs the calls of a scenario in their own order. Says what is wrong if those that should return do not.

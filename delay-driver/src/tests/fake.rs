@@ -26,6 +26,8 @@ pub(super) struct Fake {
     /// The steps and the real time that each execution reports.
     pub(super) steps: u32,
     pub(super) cost: Duration,
+    /// The real time that a narrated execution needs beyond `cost`.
+    pub(super) narration_cost: Duration,
     /// What its server costs in each execution, in steps.
     pub(super) outside_work: u64,
     /// What each execution shows about the test.
@@ -53,6 +55,7 @@ impl Fake {
             places,
             steps: places,
             cost,
+            narration_cost: Duration::ZERO,
             outside_work: 0,
             facts,
             fails: |_, _| false,
@@ -127,7 +130,8 @@ impl Runner for Fake {
         let is_converted = facts.contains(&Fact::MayConvert) && !schedule.settings.has(Switch::AsWritten);
         facts.extend(is_converted.then_some(Fact::IsConverted));
         facts.extend((has_lateness && after > 0).then_some(Fact::IsLate));
-        facts.extend((self.cost > Duration::from_millis(limits.milliseconds.into())).then_some(Fact::TimedOut));
+        let cost = self.cost + self.narration_cost * u32::from(limits.is_narrated);
+        facts.extend((cost > Duration::from_millis(limits.milliseconds.into())).then_some(Fact::TimedOut));
         let branches = limits.is_proving.then(|| (Fact::Branches, offers.clone().map(branch).collect()));
         let conditions =
             (Fact::Conditions, (self.evaluates)(&schedule).iter().map(|it| it.to_string() + "\t").collect());

@@ -1,7 +1,13 @@
 //! Whether a failing schedule ends as a failure, as a risk or without a verdict.
 
 use super::fake::{Fake, places_of, statement, survey};
-use crate::{budget::Budget, driver::Driver, minimise::Finding, risk::Risk, survey::Stop};
+use crate::{
+    budget::Budget,
+    driver::Driver,
+    minimise::{Finding, Unconfirmed},
+    risk::Risk,
+    survey::Stop,
+};
 use delay_sim::wire::{Schedule, Switch};
 
 fn driver(fake: Fake) -> Driver<Fake> {
@@ -65,5 +71,17 @@ fn a_failure_that_the_schedule_does_not_explain_is_no_finding() {
     let stop = |fails| survey(&mut driver(Fake { fails, ..Fake::new(8) }), &[]).unwrap_err();
     assert!(matches!(stop(|_, _| true), Stop::DefaultDoesNotPass(..)));
     assert!(matches!(stop(|_, earlier| earlier > 0), Stop::DefaultFailsLater(_)));
-    assert!(matches!(stop(|_, earlier| earlier == 5), Stop::NotRepeatable(_)));
+    assert!(matches!(stop(|_, earlier| earlier == 5), Stop::Unconfirmed(Unconfirmed::Diverges(_))));
+}
+
+#[test]
+fn a_failure_that_is_too_slow_to_narrate_names_the_limit() {
+    let narration_cost = std::time::Duration::from_secs(3600);
+    let fake = Fake { fails: |it, _| !it.deviations.is_empty(), narration_cost, ..Fake::new(8) };
+    let stop = survey(&mut driver(fake), &[]).unwrap_err();
+    let Stop::Unconfirmed(why) = stop else { panic!("{stop:?}") };
+    assert_eq!(
+        why.explanation(),
+        "failed, but could not be repeated for its report: a schedule takes over 30 s (see --budget)"
+    );
 }

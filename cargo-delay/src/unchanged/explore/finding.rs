@@ -11,7 +11,7 @@ use crate::unchanged::settings_file;
 use delay_driver::{
     driver::{Divergence, Runner as _},
     execution::Execution,
-    minimise::{Finding, confirm},
+    minimise::{Finding, Unconfirmed, confirm},
     races::{pair_key, pair_name},
     risk::Risk,
 };
@@ -52,7 +52,7 @@ impl Session<'_> {
     ) -> io::Result<Ended> {
         let mut next = match confirm(&mut self.driver, schedule, failure, origin)? {
             Ok(finding) => Some(finding),
-            Err(divergence) => return self.not_repeatable(&divergence),
+            Err(why) => return self.unconfirmed(&why),
         };
         while let Some(finding) = next
             && self.add_failure(&finding)?
@@ -98,9 +98,12 @@ impl Session<'_> {
         )
     }
 
-    pub(super) fn not_repeatable(&self, divergence: &Divergence) -> io::Result<Ended> {
-        self.emitter.send(Event::Warning { text: self.describe(divergence)? });
-        Ok(self.inconclusive("not explored: a schedule failed once, but passed when it was repeated"))
+    /// The result of a test whose failing schedule has not failed again.
+    pub(super) fn unconfirmed(&self, why: &Unconfirmed) -> io::Result<Ended> {
+        if let Unconfirmed::Diverges(divergence) = why {
+            self.emitter.send(Event::Warning { text: self.describe(divergence)? });
+        }
+        Ok(self.inconclusive(&format!("not explored: a schedule {}", why.explanation())))
     }
 
     /// The warning for a nondeterministic test.

@@ -109,7 +109,7 @@ impl Session<'_> {
     fn stopped(&mut self, stop: Stop) -> io::Result<Ended> {
         match stop {
             Stop::Failed(finding) => self.add_failure(&finding).map(|_| self.failed()),
-            Stop::NotRepeatable(divergence) => self.not_repeatable(&divergence),
+            Stop::Unconfirmed(why) => self.unconfirmed(&why),
             Stop::DefaultFailsLater(execution) => {
                 let cause = self.cause_of_later_failure(&execution);
                 Ok(self.inconclusive(&format!("not explored: it passes at first and fails when run again; {cause}")))

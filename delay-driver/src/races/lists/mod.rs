@@ -269,5 +269,5 @@ pub(super) fn explore<R: Runner>(
         return Ok(());
     };
     Err(confirm(driver, &schedule, &execution, &origin)?
-        .map_or_else(Stop::NotRepeatable, |it| Stop::Failed(Box::new(it))))
+        .map_or_else(Stop::Unconfirmed, |it| Stop::Failed(Box::new(it))))
 }
