@@ -66,7 +66,8 @@ impl Session<'_> {
     pub(super) fn add_failure(&mut self, found: &Finding) -> io::Result<bool> {
         let (wants_all, earlier) = (self.job.policy.wants_all_findings, self.reported.origins.len());
         if !wants_all || self.driver.remember_failure(found) {
-            self.report(found, &if earlier == 0 { String::new() } else { format!(".{}", earlier + 1) })?;
+            let suffix = if earlier == 0 { String::new() } else { format!(".{}", earlier + 1) };
+            self.report(found, &self.name(found)?.iter().collect(), &suffix)?;
             // After a race of requests, a failed assertion may print a whole response. A replay shows that output.
             if !found.execution.races_requests() {
                 print_output(&found.execution, self.job, ..)?;
@@ -128,7 +129,13 @@ impl Session<'_> {
 
     /// Reports the first of the `risks` that lead to each failure, and names the others. Each gets a trace of its own.
     pub(super) fn report_risks(&mut self, risks: &[Finding]) -> io::Result<()> {
-        let mut titles = BTreeSet::new();
+        let names = risks.iter().map(|found| self.name(found)).collect::<io::Result<Vec<_>>>()?;
+        let mut failures = Vec::new();
+        for (found, name) in risks.iter().zip(&names) {
+            // The title alone does not tell two assertions without a message apart.
+            let symptom = name.as_deref().and_then(|name| name.strip_prefix(symptom::kind_of(name)));
+            failures.push((self.story(&found.execution)?.title(), symptom));
+        }
         for (index, found) in risks.iter().enumerate() {
             let is_repeated_kind = risks[..index].iter().any(|earlier| earlier.risks == found.risks);
             let suffix = match pair_name(found) {
@@ -136,16 +143,16 @@ impl Session<'_> {
                 None if !is_repeated_kind => format!(".{}", found.risk_names()),
                 _ => format!(".{}-{}", found.risk_names(), index + 1),
             };
-            let story = self.story(&found.execution)?;
-            if titles.insert(story.title()) || is_repeated_kind {
-                self.report(found, &suffix)?;
+            if is_repeated_kind || !failures[..index].contains(&failures[index]) {
+                let same = (index..risks.len()).filter(|other| failures[*other] == failures[index]);
+                self.report(found, &same.filter_map(|other| names[other].as_ref()).collect(), &suffix)?;
             } else {
-                let replay =
-                    self.command("replay", &self.save(&found.schedule, &story, None, &suffix)?, &found.execution);
+                let trace = self.save(&found.schedule, &self.story(&found.execution)?, None, &suffix)?;
+                let replay = self.command("replay", &trace, &found.execution);
                 let text = format!("the risk `{}` leads to the same failure: {replay}", found.risk_names());
                 self.emitter.send(Event::Note { text });
             }
-            if let Some(name) = self.name(found)? {
+            if let Some(name) = names[index].clone() {
                 self.emitter.send(Event::Risk { name });
             }
         }
@@ -159,8 +166,9 @@ impl Session<'_> {
         suggested(&format!("{verb} {}{flags}", quoted(&self.job.shown(trace))))
     }
 
-    /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner.
-    fn report(&mut self, found: &Finding, suffix: &str) -> io::Result<()> {
+    /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner. The report's entry for the
+    /// settings file accepts the `names`, which include those of other risks that lead to the same failure.
+    fn report(&mut self, found: &Finding, names: &BTreeSet<&String>, suffix: &str) -> io::Result<()> {
         let neighbour = self.without_accepted(|it| it.driver.passing_neighbour(found))?;
         let story = self.story(&found.execution)?;
         let passing = neighbour.as_ref().map(|it| self.story(&it.execution)).transpose()?.zip(neighbour.as_ref());
@@ -173,10 +181,9 @@ impl Session<'_> {
         let test = self.driver.callables().and_then(|it| test_to_paste(it, &found.schedule, &self.job.root, suffix));
         let mut parts: Vec<_> = suggest_attribute(&found.execution).into_iter().chain(test).collect();
         let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
-        let name = self.name(found)?;
-        let is_repeated = name.is_none() && !self.reported.origins.is_empty();
+        let is_repeated = names.is_empty() && !self.reported.origins.is_empty();
         let advice = risks
-            .chain((!self.job.policy.expects_failure && !is_repeated).then(|| self.advice(found, name.as_ref())))
+            .chain((!self.job.policy.expects_failure && !is_repeated).then(|| self.advice(found, names)))
             .collect::<Vec<_>>();
         parts.extend(
             self.job
@@ -225,23 +232,27 @@ impl Session<'_> {
         Ok(name.filter(|_| found.origin != FOUND_BY_A_PIN))
     }
 
-    /// How to have the run judge the finding with this `name` otherwise.
-    fn advice(&self, found: &Finding, name: Option<&String>) -> String {
-        let setting = name.map_or_else(|| "expect = \"fail\"".to_owned(), |name| symptom::setting([name]));
+    /// How to accept a finding under its `names`, or to mark it as a known failure if it has none.
+    fn advice(&self, found: &Finding, names: &BTreeSet<&String>) -> String {
+        let setting =
+            if names.is_empty() { "expect = \"fail\"".to_owned() } else { symptom::setting(names.iter().copied()) };
         let lines = settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, &setting);
         let (file, kinds) = (settings_file::FILE, found.risk_names());
-        if name.is_none() {
+        if names.is_empty() {
             return format!("until it is fixed, these lines in {file} make it a known failure:\n{lines}");
         }
         let Some(risk) = found.principal_risk() else {
             return format!("To accept this finding, add to {file}:\n{lines}");
         };
+        let limits = if risk == Risk::Outages { limits_to_state(found.schedule.injections()) } else { String::new() };
+        if self.job.policy.accepts_new_risks {
+            return format!("{limits}`--accept-risks` accepts it in {file}. Remove that entry if the risk is real.");
+        }
         let denial = if found.risks.is_subset(&self.job.policy.denied) {
             "It fails the run because it is denied.".to_owned()
         } else {
             format!("`--strict` or `--deny {kinds}` makes it fail the run.")
         };
-        let limits = if risk == Risk::Outages { limits_to_state(found.schedule.injections()) } else { String::new() };
         format!("{limits}{denial} If it is harmless in production, use `--accept-risks`, or add to {file}:\n{lines}")
     }
 

@@ -44,3 +44,19 @@ fn an_accepted_risk_outlasts_edits_and_hides_no_other() {
     project.write(SETTINGS, "[[overrides]]\nfilter = 'all()'\naccept-findings = ['flavor']");
     explore("").says(&["the key `accept` takes whole kinds"]);
 }
+
+#[test]
+fn one_entry_accepts_all_risks_that_lead_to_its_failure() {
+    let project = package("two_risks", "version = '1'", include_str!("../../unchanged/two_risks.rs"));
+    let explore =
+        || project.delay(&["test", "--lib", "--strict", "--samples", "200", "--budget", "1h", "--no-fail-fast"]);
+    project.write(SETTINGS, "");
+    let first = explore().ends_with(100).says(&[
+        "    'flavor: assert_eq!(read_early().await, Some(5))',\n    'yields: assert_eq!(read_early().await, Some(5))',\n",
+        "accept-findings = ['flavor: assert_eq!(count.load(SeqCst), 2)']",
+        "accept-findings = ['slow-tasks: assert_eq!(count.load(SeqCst), 3)']",
+    ]);
+    assert_eq!(first.stderr.matches("leads to the same failure").count(), 1, "{}", first.stderr);
+    project.write(SETTINGS, &first.entries_to_paste());
+    explore().ends_with(0).says(&["2 passed"]).does_not_say("was not found");
+}

@@ -39,7 +39,8 @@ fn one_strict_step_guards_both_kinds_of_test() {
     ]);
     assert_eq!(project.read("junit.xml").matches("<failure").count(), 1);
 
-    step("visits", "serves --accept-risks").ends_with(0).says(&["now accepts 1 risk in 1 test"]);
+    let accepting = step("visits", "serves --accept-risks").ends_with(0).does_not_say("use `--accept-risks`");
+    accepting.says(&["`--accept-risks` accepts it in .config/delay.toml", "now accepts 1 risk in 1 test"]);
     step("visits", "serves").ends_with(0).says(&["PASS", "1 accepted finding"]);
     step("visits sales", "serves").ends_with(100).says(&["RISK", "a sale is lost", "1 with a risk"]);
 

@@ -195,8 +195,9 @@ pub(crate) struct Outcome {
 impl Outcome {
     /// The entries for the settings file that the reports offer.
     pub(crate) fn entries_to_paste(&self) -> String {
-        let lines: Vec<_> = self.stderr.lines().collect();
-        lines.windows(3).filter(|it| it[0].trim() == "[[overrides]]").map(|it| it.join("\n") + "\n").collect()
+        // An entry ends with its list of names, which may take several lines.
+        let entries = self.stderr.split("[[overrides]]").skip(1).filter_map(|entry| entry.split_once("]\n"));
+        entries.map(|(entry, _)| format!("[[overrides]]{entry}]\n")).collect()
     }
 
     /// That the command ended with this code.
