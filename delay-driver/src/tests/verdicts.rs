@@ -76,7 +76,7 @@ fn a_failure_that_the_schedule_does_not_explain_is_no_finding() {
 
 #[test]
 fn a_failure_that_is_too_slow_to_narrate_names_the_limit() {
-    let narration_cost = std::time::Duration::from_secs(3600);
+    let narration_cost = std::time::Duration::from_hours(1);
     let fake = Fake { fails: |it, _| !it.deviations.is_empty(), narration_cost, ..Fake::new(8) };
     let stop = survey(&mut driver(fake), &[]).unwrap_err();
     let Stop::Unconfirmed(why) = stop else { panic!("{stop:?}") };
