@@ -197,7 +197,7 @@ impl Outcome {
     pub(crate) fn entries_to_paste(&self) -> String {
         // An entry ends with its list of names, which may take several lines.
         let entries = self.stderr.split("[[overrides]]").skip(1).filter_map(|entry| entry.split_once("]\n"));
-        entries.map(|(entry, _)| format!("[[overrides]]{entry}]\n")).collect()
+        entries.flat_map(|(entry, _)| ["[[overrides]]", entry, "]\n"]).collect()
     }
 
     /// That the command ended with this code.
