@@ -13,7 +13,9 @@ fn remedy(fault: Fault) -> &'static str {
     match fault {
         Fault::Drop => "`drop` needs TCP or UDP between the test's own sockets",
         Fault::Duplicate => "`duplicate` needs UDP",
-        Fault::Partition | Fault::PartialPartition => "to be cut off, a server has to run on a `Node` of its own",
+        Fault::Partition | Fault::PartialPartition => {
+            "to be cut off, a server has to run on a `Node` of its own; with `Node::share_loopback` it keeps its address"
+        }
         Fault::Crash => "to crash, code has to send or write files on a `Node`, or run in `crash_test`",
         Fault::Pause => "`pause` needs a server on a `Node`, and the search for the risk `outages`",
         Fault::IoError => "`io-error` needs calls on files",

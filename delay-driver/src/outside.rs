@@ -12,7 +12,7 @@ pub struct Outside {
     pub refusal: Option<String>,
     /// The ports and Unix sockets at which the test or its children have listened.
     pub(crate) bindings: BTreeSet<String>,
-    /// The names of the test's nodes. A node may look up a peer that has not started yet.
+    /// The names of the test's nodes, in lower case. A node may look up a peer that has not started yet.
     nodes: BTreeSet<String>,
     pub(crate) has_looked_for_bindings: bool,
     /// The paced executions that have confirmed a failure.
@@ -30,13 +30,15 @@ impl Outside {
 
     pub(crate) fn learn_bindings(&mut self, execution: &Execution) {
         self.bindings.extend(execution.items(Fact::Binds).map(str::to_owned));
-        self.nodes.extend(execution.items(Fact::HasNodes).map(str::to_owned));
+        self.nodes.extend(execution.items(Fact::HasNodes).map(str::to_ascii_lowercase));
     }
 
     /// The first address or host that `execution` could not reach, and at which the test does not listen.
     pub(crate) fn refused<'a>(&self, execution: &'a Execution) -> Option<&'a str> {
         let is_own = |refused: &&str| local(refused).is_some_and(|it| self.bindings.contains(&it.binding()));
-        execution.items(Fact::Refused).find(|refused| !is_own(refused) && !self.nodes.contains(*refused))
+        execution
+            .items(Fact::Refused)
+            .find(|refused| !is_own(refused) && !self.nodes.contains(&refused.to_ascii_lowercase()))
     }
 }
 

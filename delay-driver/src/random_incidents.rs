@@ -36,14 +36,20 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
-    /// Measures the test under `settings`. Returns `None` if no fault of an incident applies to the test.
+    /// Measures the test under `settings`. Returns `None` if an incident could change nothing in the test.
     pub(crate) fn measure<R: Runner>(driver: &mut Driver<R>, settings: &Settings) -> io::Result<Option<Self>> {
         let settings = Settings { incident: Some(Incident::default()), ..settings.clone() };
         let schedule = Schedule::new(settings.clone(), driver.budget.seed, Vec::new());
         let execution = driver.run_to_end(&Schedule { draw: Some(Draw::Measure), ..schedule })?;
         let scale = execution.facts.get(&Fact::Scale).and_then(|text| text.parse::<Scale>().ok());
         let (usual_work, unknown) = (allowance::work(&execution), BTreeMap::new());
-        Ok(scale.filter(|it| it.calls > 0).map(|scale| Self { settings, scale, usual_work, samples: 0, unknown }))
+        Ok(scale.filter(|it| it.calls > 0 || execution.has(Fact::StatesEnvironment)).map(|scale| Self {
+            settings,
+            scale,
+            usual_work,
+            samples: 0,
+            unknown,
+        }))
     }
 
     /// The sample with the number `nth`, from 1.
@@ -57,7 +63,7 @@ impl Incidents {
             scale: self.scale,
             steps,
             most_faults,
-            may_have_latency: true,
+            has_environment: true,
             is_long: rank > 0,
         }));
         let explorer = budget.explorer.or(Explorer::ALL.get(lot as usize % 8).copied()).unwrap_or(Explorer::Rr);
@@ -74,5 +80,6 @@ impl Incidents {
 
 /// Whether a test whose default execution is `first` may have incidents. The clock of a real server would not follow their outages.
 pub fn applies(first: &Execution) -> bool {
-    first.has(Fact::AllowedFaults) && first.has(Fact::UsesNetwork) && !first.has(Fact::OutsideWork)
+    let has_network_faults = first.has(Fact::AllowedFaults) && first.has(Fact::UsesNetwork);
+    (has_network_faults || first.has(Fact::StatesEnvironment)) && !first.has(Fact::OutsideWork)
 }

@@ -7,7 +7,9 @@ use std::time::Duration;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Fault {
-    /// A datagram is lost, or a connection is refused, times out or is reset.
+    /// A datagram is lost, or a connection is refused, times out or is reset. A reset can lose a write that has returned `Ok`.
+    ///
+    /// After [`limit_outages`], the look-up of a node's name can fail too.
     Drop,
     /// A datagram arrives twice. The copy can be late.
     Duplicate,
@@ -19,9 +21,9 @@ pub enum Fault {
     IoError,
     /// The link between two hosts is cut for a while, in one direction or in both.
     ///
-    /// In a cut direction datagrams are lost, and bytes and closes are held back. Datagrams in the other direction arrive. TCP
-    /// gets no acknowledgements there, so one more write of each connection arrives and later writes are held back. A new
-    /// connection waits until both directions work.
+    /// In a cut direction datagrams are lost, and TCP retransmits. Datagrams in the other direction arrive. TCP gets no
+    /// acknowledgements there, so one more write of each connection arrives (up to ten with `TCP_NODELAY`), and later writes wait.
+    /// A new connection waits until both directions work.
     PartialPartition,
     /// For a while, no task or thread of a node runs. Its clock goes on, and its kernel accepts connections and bytes.
     Pause,
@@ -43,13 +45,44 @@ pub fn faults(fault: Fault, most: u32) {
 
 /// States which outages the test has to survive. Does nothing under plain `cargo test`.
 ///
-/// From here on, no partition, downtime or pause lasts longer than `longest`, and no packet between two hosts takes longer than
-/// `latency`. Both count in whole milliseconds. A failure within these limits is a `FAIL`. Without this call, the search picks the
-/// limits, and a failure that needs an outage or latency is only the risk `outages`.
+/// From here on, no partition, downtime or pause lasts longer than `longest`. No packet between two hosts, and no write or sync
+/// of a node's file, takes longer than `latency`. Both count in whole milliseconds. A failure within these limits is a `FAIL`.
+/// Without this call, the search picks the limits, and a failure that needs an outage or latency is only the risk `outages`.
 ///
-/// The call allows no fault by itself: see [`faults`].
+/// The latency applies without any fault. Outages also need [`faults`]. TCP backs off during an outage, so an open connection
+/// can stay silent for about twice as long as the outage, and for at least 200 ms.
 pub fn limit_outages(longest: Duration, latency: Duration) {
     call("limit outages", &format!("{} {}", longest.as_millis(), latency.as_millis()));
+}
+
+/// Lets the date of each node be right or `most` ahead, in whole milliseconds. Does nothing under plain `cargo test`.
+///
+/// This affects `SystemTime`, and not `Instant`. The date of a node that is running already jumps forward at this call.
+pub fn skew(most: Duration) {
+    call("skew", &most.as_millis().to_string());
+}
+
+/// Lets the clocks of each node keep time or run fast by so many `parts_per_million`. Does nothing under plain `cargo test`.
+///
+/// This affects `Instant`, `SystemTime`, sleeps and timeouts.
+///
+/// # Panics
+/// If the number is over 1,000,000.
+#[track_caller]
+pub fn drift(parts_per_million: u32) {
+    assert!(parts_per_million <= 1_000_000, "a clock can run fast by at most 1,000,000 parts per million");
+    call("drift", &parts_per_million.to_string());
+}
+
+/// Ends all faults, so that the test can demand recovery within a deadline. Does nothing under plain `cargo test`.
+///
+/// All links heal, nodes that are down start again, paused nodes resume, and random latency ends. That includes the outages which
+/// the test has scripted. No further fault comes until the test calls [`faults`] again. Clocks stay wrong, and `set_latency` stays.
+///
+/// As on Linux, an open connection notices the heal only at its next retransmission, which can take as long as the outage did.
+pub fn end_faults() {
+    call("end faults", "");
+    call("settle", "");
 }
 
 /// Spends no delays or faults on what the test has done so far. Does nothing under plain `cargo test`.

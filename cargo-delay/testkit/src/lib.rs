@@ -5,6 +5,7 @@
 //! - `RaceLayer` and `ServiceExt`, with the feature `tower`, show `--race-requests` the requests of any tower service.
 //! - [`crash_test`] cuts the power during a workload, and [`faults`] allows other faults.
 //! - The module `linearizability`, with the feature of that name, checks what the clients of a service have seen.
+//! - An [`invariant`] checks the values that tasks [`observe`], while the test runs.
 //! - [`sometimes!`] demands that some schedule reaches a line.
 //!
 //! Under plain `cargo test`, all calls run one after another, and no fault happens.
@@ -14,6 +15,7 @@ mod controls;
 mod crash_test;
 #[cfg(feature = "tower")]
 mod held;
+mod invariants;
 #[cfg(feature = "tower")]
 mod layer;
 #[cfg(feature = "linearizability")]
@@ -26,8 +28,9 @@ mod scenario;
 #[cfg_attr(not(feature = "tower"), expect(dead_code, reason = "some functions are only for the layer"))]
 mod simulator;
 
-pub use controls::{Fault, explore_from_here, faults, is_explored, limit_outages};
+pub use controls::{Fault, drift, end_faults, explore_from_here, faults, is_explored, limit_outages, skew};
 pub use crash_test::{Progress, crash_test};
+pub use invariants::{Observed, invariant, observe};
 #[cfg(feature = "tower")]
 pub use layer::{RaceBody, RaceLayer, RaceService};
 #[cfg(feature = "tower")]

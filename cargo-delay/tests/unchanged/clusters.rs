@@ -9,7 +9,7 @@ use std::{
 use tokio::{
     delay::{Fault, Node, faults, limit_outages},
     io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpListener, TcpStream, UdpSocket},
+    net::{TcpListener, TcpStream, UdpSocket, lookup_host},
     sync::mpsc,
     time::{Instant, sleep, timeout},
 };
@@ -65,9 +65,10 @@ fn datagrams(period: Duration) -> (Node, Node, mpsc::UnboundedReceiver<u8>) {
     });
     let source = Node::start("source", move || async move {
         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
+        let sink = lookup_host("sink:80").await.unwrap().next().unwrap();
         for number in 0..6 {
             sleep(period).await;
-            socket.send_to(&[number], "sink:80").await.unwrap();
+            socket.send_to(&[number], sink).await.unwrap();
         }
     });
     (source, sink, received)

@@ -28,7 +28,7 @@ async fn serve(name: &str) {
         if request > 0 && !(has("fix") && request == last) {
             (count, last) = ([count[0] + 1], request);
             for other in ["a", "b", "c"].into_iter().filter(|other| *other != name) {
-                socket.send_to(&count, (other, 80)).await.unwrap();
+                _ = socket.send_to(&count, (other, 80)).await;
             }
         }
         _ = client.write_u16(count[0].into()).await;

@@ -69,12 +69,6 @@ async fn one_datagram() {
     socket.try_recv(&mut [0]).expect_err("only one");
 }
 
-#[tokio::test]
-async fn a_peer_starts_later() {
-    Node::start("first", || async { assert!(tokio::net::lookup_host("second:80").await.is_err()) });
-    Node::start("second", || async {});
-}
-
 /// A peer sends a heartbeat each second, and stops once the test tells it to.
 #[tokio::test]
 async fn a_peer_that_is_heard_can_hear() {

@@ -5,50 +5,72 @@ use delay_testkit::__private::call;
 #[cfg(feature = "linearizability")]
 pub use delay_testkit::linearizability;
 pub use delay_testkit::{
-    Fault, Progress, crash_test, explore_from_here, faults, is_explored, limit_outages, sometimes,
+    Fault, Observed, Progress, crash_test, drift, end_faults, explore_from_here, faults, invariant, is_explored,
+    limit_outages, observe, skew, sometimes,
 };
 
-/// A host with a runtime and an IP address of its own. Its name resolves to that address.
+#[cfg(feature = "rt-multi-thread")]
+thread_local! {
+    /// The test on this thread has called [`Node::share_loopback`] outside the simulator.
+    static RUNS_PLAINLY: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+}
+
+/// A host with a runtime and an IP address of its own. Its name resolves to that address, in upper or lower case.
 ///
 /// The methods script an incident. They take effect at once, and spend no budget of [`faults`]. A change to a link affects what is
-/// sent afterwards, and the search never undoes it. The methods that take a second node panic if that is the same node.
+/// sent afterwards, and only the test undoes it. The methods that take a second node panic if that is the same node.
 #[cfg(feature = "rt-multi-thread")]
 #[derive(Debug)]
 pub struct Node(String);
 
 #[cfg(feature = "rt-multi-thread")]
 impl Node {
-    /// Runs `main` on a new host, and again after each crash. Returns once all tasks wait.
+    /// Lets all hosts share one loopback interface, so that nodes can keep addresses such as `127.0.0.1:7001`.
+    ///
+    /// Whatever is sent to a port goes to the node that has bound that port, over a link that can fail. As in one process, two
+    /// nodes cannot bind the same address. The test may also bind a listener itself, and pass a copy of it to a node. Such a
+    /// listener stays open while its node is down.
+    ///
+    /// After this call, [`Node::start`] also works under plain `cargo test`. There it runs `main` once, on a runtime of its own,
+    /// and returns after the first poll of the future.
     ///
     /// # Panics
-    /// If the name is taken, or the test is not [explored](is_explored).
+    /// If a node has been started before.
+    #[track_caller]
+    pub fn share_loopback() {
+        if is_explored() {
+            assert!(call("share loopback", ""), "call `Node::share_loopback` before the first `Node::start`");
+        } else {
+            RUNS_PLAINLY.set(true);
+        }
+    }
+
+    /// Calls `main` on a new host and spawns its future there, and again after each crash. Returns once all tasks wait.
+    ///
+    /// The files, sockets, threads and tasks that `main` creates belong to the node, whether it does so before or in its future.
+    ///
+    /// # Panics
+    /// If the name is taken. Also if the test is not [explored](is_explored), unless it has called [`Node::share_loopback`].
     #[track_caller]
     pub fn start<F>(name: &str, main: impl Fn() -> F + Send + 'static) -> Self
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        assert!(is_explored(), "nodes exist only under `cargo delay test`");
-        assert!(call("add node", name), "there is already a node called {name}");
-        let node = name.to_owned();
-        std::thread::spawn(move || {
-            loop {
-                let (name, main) = (node.clone(), main());
-                std::thread::spawn(move || {
-                    call("enter node", &name);
-                    let runtime = tokio::runtime::Runtime::new().expect("a runtime starts");
-                    runtime.spawn(main);
-                    // It runs until the node crashes or the test ends.
-                    std::mem::forget(runtime);
-                });
-                call("await crash", &node);
-            }
-        });
-        call("settle", "");
+        if is_explored() {
+            assert!(call("add node", name), "there is already a node called {name}");
+            crate::start::on_host(name.to_owned(), main);
+            call("settle", "");
+        } else {
+            assert!(RUNS_PLAINLY.get(), "nodes exist only under `cargo delay test`, or after `Node::share_loopback`");
+            crate::start::plainly(main);
+        }
         Self(name.to_owned())
     }
 
     /// Waits until all tasks wait, crashes the node, and starts it again. A node that is down only starts.
+    #[track_caller]
     pub fn restart(&self) {
+        assert!(is_explored(), "a node can only be disturbed under `cargo delay test`");
         call("settle", "");
         call("crash", &self.0);
         call("settle", "");
@@ -73,7 +95,7 @@ impl Node {
         self.script("rejoin", &[]);
     }
 
-    /// Cuts the link between two nodes. Datagrams are lost, while the bytes of connections wait until the link heals.
+    /// Cuts the link between two nodes. Datagrams are lost. TCP retransmits with backoff, until the link heals or TCP gives up.
     #[track_caller]
     pub fn partition(&self, other: &Self) {
         self.script("partition", &[self.peer(other)]);
@@ -130,6 +152,7 @@ impl Node {
     #[track_caller]
     fn script(&self, action: &str, arguments: &[&str]) {
         let text = [&[action, &self.0], arguments].concat().join("\0");
+        assert!(is_explored(), "a node can only be disturbed under `cargo delay test`");
         assert!(call("script", &text), "this method needs a cargo-delay that is as new as delay-tokio");
     }
 }

@@ -4,6 +4,8 @@
 //! Every other build gets tokio's own types and code.
 
 pub mod delay;
+#[cfg(feature = "rt-multi-thread")]
+mod start;
 
 pub use delay_testkit::sometimes;
 pub use tokio::*;

@@ -4,7 +4,7 @@
 //! just before a fault are looked for in a new execution, by their lengths and intervals. Each match gives a shift and new roles.
 
 use crate::execution::Execution;
-use delay_sim::wire::{Act, Disruption, Injection, Stream, TEST_HOST};
+use delay_sim::wire::{Act, Injection, Stream, TEST_HOST};
 use std::{cmp::Reverse, collections::HashSet};
 
 /// This many messages before a fault are looked for.
@@ -122,7 +122,7 @@ pub(super) fn alignments(fault: &Injection, saved: &[Message], present: &[Messag
 
 /// Moves one of the `faults` to a nearby call, or moves it and the later ones to a nearby time. No fault becomes harsher.
 pub(super) fn nudge(faults: &mut [Injection], random: &mut Stream) {
-    let Some(index) = random.pick((0..faults.len()).filter(|it| faults[*it].disruption != Disruption::Latency)) else {
+    let Some(index) = random.pick((0..faults.len()).filter(|it| faults[*it].disruption.fault().is_some())) else {
         return;
     };
     let Injection { at, call, .. } = faults[index];
@@ -140,6 +140,7 @@ pub(super) fn nudge(faults: &mut [Injection], random: &mut Stream) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use delay_sim::wire::Disruption;
 
     /// A `leader` sends heartbeats, and a longer message at the time `at`.
     fn traffic([leader, follower]: [&str; 2], at: u64) -> Vec<Message> {

@@ -9,7 +9,7 @@ use super::{
     first_missing,
 };
 use crate::{allowance, driver::Runner, execution::Execution};
-use delay_sim::wire::{Act, Activity, Disruption, Fact, Schedule, Stream, mix};
+use delay_sim::wire::{Act, Activity, Fact, Schedule, Stream, mix};
 use std::{io, time::Duration};
 
 const ROUNDS: u64 = 8;
@@ -27,7 +27,7 @@ fn disturbs_set_up(execution: &Execution) -> bool {
     set_up.is_none_or(|end| {
         let (earlier, end) = (&execution.timeline[..end], execution.timeline[end].time);
         let is_early = |at| at < end || earlier.iter().filter(|it| it.time == at).any(Activity::is_disruption);
-        execution.injections().iter().any(|it| it.disruption != Disruption::Latency && is_early(it.at))
+        execution.injections().iter().any(|it| it.disruption.fault().is_some() && is_early(it.at))
     })
 }
 
@@ -35,15 +35,15 @@ impl<R: Runner> Search<'_, R> {
     /// Returns a run with the saved failure, if there is one.
     pub(super) fn move_faults(&mut self, deadline: Duration) -> io::Result<Option<Run>> {
         let saved = &self.incident.schedule;
-        let (latency, faults): (Vec<_>, Vec<_>) =
-            saved.injections().iter().cloned().partition(|it| it.disruption == Disruption::Latency);
+        let (environment, faults): (Vec<_>, Vec<_>) =
+            saved.injections().iter().cloned().partition(|it| it.disruption.fault().is_none());
         let mut random = Stream::new(saved.seed, "pin");
         let seeded = |nth| Schedule {
             seed: if nth == 0 { saved.seed } else { mix(saved.seed, nth) >> u32::BITS },
             ..saved.clone()
         };
         for round in 0..ROUNDS {
-            let calm = self.execute(&seeded(round).with_injections(&latency), true, false)?;
+            let calm = self.execute(&seeded(round).with_injections(&environment), true, false)?;
             let present = messages(&calm);
             let found =
                 faults.first().map_or_else(Vec::new, |first| alignments(first, &self.incident.messages, &present));
@@ -57,7 +57,7 @@ impl<R: Runner> Search<'_, R> {
                 let guess = || Some(Alignment::random(faults.first()?, &present, &mut random));
                 let alignment = found.get(rank).cloned().or_else(guess).unwrap_or_default();
                 let mut moved: Vec<_> =
-                    latency.iter().cloned().chain(faults.iter().map(|it| alignment.fault(it))).collect();
+                    environment.iter().cloned().chain(faults.iter().map(|it| alignment.fault(it))).collect();
                 for _ in 0..if is_best { 0 } else { random.below(3) } {
                     nudge(&mut moved, &mut random);
                 }

@@ -27,8 +27,11 @@ fn milder(injection: &Injection, end: u64) -> Vec<Injection> {
     if disruption == Disruption::PowerCut {
         others.push(Injection { disruption: Disruption::Crash, ..same() });
     }
-    if disruption == Disruption::Latency {
-        return Vec::from_iter((amount > 1).then(|| Injection { amount: 1, ..same() }));
+    if disruption == Disruption::LostWrite {
+        others.push(Injection { disruption: Disruption::Drop, ..same() });
+    }
+    if disruption.fault().is_none() {
+        return Vec::from_iter((disruption.is_slowness() && amount > 1).then(|| Injection { amount: 1, ..same() }));
     }
     if matches!(disruption, Disruption::Crash | Disruption::PowerCut | Disruption::Duplicate) {
         others.extend((lasts > 0).then(|| Injection { lasts: 0, ..same() }));
@@ -72,7 +75,7 @@ impl<R: Runner> Minimiser<'_, R> {
         other.map_or(Ok(smallest), |other| self.reduce_incident(&other))
     }
 
-    /// Looks for the same failure among random incidents that have no latency, and at most so many `faults`.
+    /// Looks for the same failure among random incidents that have no latency or other environment, and at most so many `faults`.
     fn sample_failure(&mut self, settings: &Settings, faults: u32) -> io::Result<Option<Schedule>> {
         let Some(incidents) = Incidents::measure(self.driver, settings)? else { return Ok(None) };
         let max_delays = Some(faults.min(self.driver.budget.max_delays.unwrap_or(u32::MAX)));
@@ -83,7 +86,7 @@ impl<R: Runner> Minimiser<'_, R> {
             }
             let mut requested = incidents.sample(&budget, nth);
             if let Some(Draw::Sample(sample)) = &mut requested.draw {
-                sample.may_have_latency = false;
+                sample.has_environment = false;
             }
             if self.still_fails(&requested)? {
                 return Ok(Some(self.driver.run_to_end(&requested)?.resolved(&requested)));

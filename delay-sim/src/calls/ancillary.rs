@@ -30,15 +30,15 @@ pub(crate) unsafe fn class(socket: &Socket, message: &msghdr, is_v4: bool) -> i3
 pub(crate) struct Arrival<'a> {
     pub(crate) socket: &'a Socket,
     pub(super) datagram: &'a Datagram,
-    /// The date at the start of the execution.
-    pub(super) epoch: u64,
+    /// The date on the receiving host when the datagram arrived.
+    pub(super) date: u64,
 }
 
 impl Arrival<'_> {
     /// The level, type and data of each message that the socket has asked for, in the kernel's order.
     fn messages(&self) -> Vec<(i32, i32, Vec<u8>)> {
-        let Self { socket, datagram, epoch } = *self;
-        let time = to_timespec(epoch + datagram.time);
+        let Self { socket, datagram, date } = *self;
+        let time = to_timespec(date);
         let mut all = vec![
             (
                 SOL_SOCKET,

@@ -2,12 +2,13 @@
 
 use super::buffers;
 use crate::{
-    kernel::{Kernel, Object},
+    kernel::Object,
     machine::{
         errno::{answer, fail},
         real_time::{nanoseconds, to_timespec},
     },
     real::descriptor,
+    scheduler::Scheduler,
     turns::Sim,
     wire::Rule,
 };
@@ -23,6 +24,17 @@ pub(super) struct Descriptor<'a> {
 }
 
 impl Descriptor<'_> {
+    /// The running process uses this descriptor, which may be a socket that the test has bound for its node.
+    pub(super) fn inherit(&mut self) {
+        let host = self.sim.scheduler.me().host;
+        let kernel = &mut self.sim.scheduler.kernel;
+        if kernel.shares_ports
+            && let Some(socket) = kernel.socket(self.fd)
+        {
+            kernel.inherit(socket, host);
+        }
+    }
+
     /// # Safety
     /// `argument` is valid for this `command` of `fcntl`.
     unsafe fn fcntl(&mut self, command: i32, argument: usize) -> i32 {
@@ -52,8 +64,9 @@ impl Descriptor<'_> {
     }
 }
 
-fn timer_setting(kernel: &Kernel, timer: usize) -> itimerspec {
-    let [it_value, it_interval] = kernel.timer_setting(timer).map(to_timespec);
+fn timer_setting(scheduler: &mut Scheduler, timer: usize) -> itimerspec {
+    let clock = scheduler.node_clock();
+    let [it_value, it_interval] = scheduler.kernel_now().timer_setting(timer).map(|it| to_timespec(clock.measured(it)));
     itimerspec { it_interval, it_value }
 }
 
@@ -119,18 +132,18 @@ wrap! {
         }
         let deadline = match nanoseconds(&new.it_value) {
             0 => None,
-            time if flags & libc::TFD_TIMER_ABSTIME == 0 => Some(sim.scheduler.clock.after(time)),
-            _ => Some(sim.epochs.deadline(sim.scheduler.kernel.clock_of(timer), &new.it_value)),
+            time if flags & libc::TFD_TIMER_ABSTIME == 0 => Some(sim.scheduler.deadline_after(time)),
+            _ => Some(sim.epochs.deadline(sim.scheduler.node_clock(), sim.scheduler.kernel.clock_of(timer), &new.it_value)),
         };
-        let interval = nanoseconds(&new.it_interval);
-        if let Some(old) = old.as_mut() { *old = timer_setting(sim.scheduler.kernel_now(), timer); }
+        let interval = sim.scheduler.node_clock().virtual_duration(nanoseconds(&new.it_interval));
+        if let Some(old) = old.as_mut() { *old = timer_setting(sim.scheduler, timer); }
         sim.scheduler.kernel_now().set_timer(timer, deadline, interval);
         sim.delivered(0)
     }
 
     fn timerfd_gettime(sim, fd: i32, setting: *mut itimerspec) -> i32 {
         let Some(Object::Timer(timer)) = sim.scheduler.kernel.object(fd) else { return timerfd_gettime::real(fd, setting) };
-        *setting = timer_setting(sim.scheduler.kernel_now(), timer);
+        *setting = timer_setting(sim.scheduler, timer);
         0
     }
 }

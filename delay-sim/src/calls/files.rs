@@ -2,13 +2,13 @@
 
 use super::{buffers, descriptors::Descriptor};
 use crate::{
-    devices::fault_points::Before,
+    devices::{fault_points::Before, incident::Call},
     machine::errno::{answer, errno, fail},
     real::{
         descriptor::{self, is_open},
         files::{At, Operation, descriptor_path, narrate_sync, regular_file, resolve},
     },
-    turns::Sim,
+    turns::{Sim, incident::Faults},
     wire::Rule,
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
@@ -161,7 +161,8 @@ impl Descriptor<'_> {
         self.sim.before_sync(Some((status.st_dev, status.st_ino)));
         match status.st_mode & libc::S_IFMT {
             libc::S_IFREG | libc::S_IFDIR if is_open(fd) => {
-                answer(self.sim.sync_with((status.st_dev, status.st_ino), &descriptor_path(fd), None).map(|()| 0))
+                let sync = |sim: &mut Sim| sim.sync_with((status.st_dev, status.st_ino), &descriptor_path(fd), None);
+                answer(Faults::of(self.sim).on_disk(Call::Sync, sync).map(|()| 0))
             }
             // SAFETY: the call takes no pointer.
             _ => unsafe { fsync::real(fd) },
@@ -178,6 +179,21 @@ impl Descriptor<'_> {
     ) -> isize {
         let fd = self.fd;
         self.sim.before_file_change();
+        let is_synchronous =
+            self.sim.devices.outages.disk_latency().is_some() && (flags | descriptor::flags(fd)) & libc::O_DSYNC != 0;
+        let kind = if is_synchronous { Call::Sync } else { Call::Write };
+        Faults::of(self.sim).on_disk(kind, |sim| Descriptor { sim, fd }.record_write(offset, length, flags, call))
+    }
+
+    /// Makes the `call` of [`Self::write_file`], and tells the simulated disk what has changed.
+    fn record_write(
+        &mut self,
+        offset: Option<i64>,
+        length: usize,
+        flags: i32,
+        call: impl FnOnce(usize) -> isize,
+    ) -> isize {
+        let fd = self.fd;
         let length =
             match self.sim.files.may_fail_write(self.sim.scheduler, &mut self.sim.devices.fault_points, fd, length) {
                 Ok(length) => length,

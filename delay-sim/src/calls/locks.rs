@@ -28,8 +28,10 @@ impl Word<'_> {
             if operation & libc::FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { libc::CLOCK_REALTIME };
         let deadline = match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => return sim.wake(self.address, value as usize) as c_long,
-            libc::FUTEX_WAIT => time.as_ref().map(|time| sim.scheduler.clock.after(nanoseconds(time))),
-            libc::FUTEX_WAIT_BITSET => time.as_ref().map(|time| sim.epochs.deadline(clock, time)),
+            libc::FUTEX_WAIT => time.as_ref().map(|time| sim.scheduler.deadline_after(nanoseconds(time))),
+            libc::FUTEX_WAIT_BITSET => {
+                time.as_ref().map(|time| sim.epochs.deadline(sim.scheduler.node_clock(), clock, time))
+            }
             _ => sim.refuse("`futex` for more than `FUTEX_WAIT` and `FUTEX_WAKE`"),
         };
         if *ptr::with_exposed_provenance::<u32>(self.address) != value {
@@ -78,7 +80,8 @@ impl Word<'_> {
     unsafe fn await_signal(&mut self, mutex: *mut pthread_mutex_t, time: *const timespec) -> i32 {
         self.sim.access(self.address);
         self.sim.released(mutex.addr(), libc::pthread_mutex_unlock(mutex));
-        let deadline = time.as_ref().map(|time| self.sim.epochs.deadline_on_either_clock(time));
+        let deadline =
+            time.as_ref().map(|time| self.sim.epochs.deadline_on_either_clock(self.sim.scheduler.node_clock(), time));
         let is_signalled = self.wait(deadline);
         Word { sim: self.sim, address: mutex.expose_provenance() }.lock_mutex();
         if is_signalled { 0 } else { libc::ETIMEDOUT }

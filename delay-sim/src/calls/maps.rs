@@ -1,9 +1,10 @@
 //! The calls on memory maps of files. `real/files/mappings.rs` finds the stores to those maps.
 
 use crate::{
+    devices::incident::Call,
     machine::errno::answer,
     real::{descriptor, files::regular_file},
-    turns::Sim,
+    turns::{Sim, incident::Faults},
     wire::Rule,
 };
 use libc::c_void;
@@ -39,7 +40,8 @@ impl Sim {
         };
         self.before_sync(Some(file));
         let path = self.files.path_of(file);
-        answer(self.sync_with(file, &path, Some(start..start + length as u64)).map(|()| 0))
+        let sync = |sim: &mut Self| sim.sync_with(file, &path, Some(start..start + length as u64));
+        answer(Faults::of(self).on_disk(Call::Sync, sync).map(|()| 0))
     }
 }
 

@@ -26,6 +26,7 @@ mod files;
 mod http_client;
 mod io;
 mod locks;
+mod lookups;
 mod maps;
 mod process;
 mod readiness;

@@ -44,7 +44,8 @@ impl Descriptor<'_> {
             } else {
                 Wait::Io(vec![(fd, events)])
             };
-            if !self.sim.block(wait, timeout(fd, events).map(|time| began.saturating_add(time))) {
+            let time = timeout(fd, events).map(|time| self.sim.scheduler.node_clock().virtual_duration(time));
+            if !self.sim.block(wait, time.map(|time| began.saturating_add(time))) {
                 return Err(libc::EAGAIN);
             }
         }
@@ -88,7 +89,7 @@ impl Sim {
     /// Returns whether one of `fds` became ready within the time.
     fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
         self.touch(SOCKETS, Use::Read);
-        let deadline = time.map(|time| self.scheduler.clock.after(time));
+        let deadline = time.map(|time| self.scheduler.deadline_after(time));
         // A program that polls in a loop may never let all processes wait.
         if time == Some(0) {
             self.outside.quiet_epolls.clear();
@@ -135,6 +136,7 @@ wrap! {
         if result == 0 {
             let wanted = (operation != libc::EPOLL_CTL_DEL).then(|| ((*event).events, (*event).u64));
             sim.scheduler.kernel.set_interest(epoll, fd, wanted);
+            Descriptor { sim, fd }.inherit();
         }
         sim.delivered_on(fd, result)
     }

@@ -54,7 +54,7 @@ impl Sim {
         // Until the test has a connection, its sleeps take no real time.
         let pace = if self.outside.links.is_empty() { Pace::Virtual } else { self.scheduler.limits.pace };
         self.epochs.follow_real_date(clock, now, pace);
-        let time = self.epochs.of(clock) + now;
+        let time = self.epochs.shown(self.scheduler.node_clock(), clock, now);
         to_timespec(if is_date(clock) { self.devices.race.shown_date(time) } else { time })
     }
 }

@@ -5,18 +5,17 @@ use super::{confined, descriptors::Descriptor};
 use crate::{
     access::Address,
     devices::incident::Call,
-    kernel::{Answer, Endpoint, Object, Socket, address_of},
+    kernel::{Answer, Endpoint, Object, Socket},
     machine::errno::{answer, fail},
     real::{
-        address::{self, needs_query},
+        address,
         descriptor::{self, at_once, is_blocking, is_ready},
     },
     turns::{Sim, incident::Faults},
     wire::{Disruption, Fact, Fault, Site},
 };
-use libc::{addrinfo, c_char, c_void, sockaddr};
+use libc::{c_void, sockaddr};
 use std::{
-    ffi::{CStr, CString},
     mem,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     slice,
@@ -87,7 +86,7 @@ impl Descriptor<'_> {
         let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
         let answer = match (
             self.sim.scheduler.choose_fault(Fault::Drop, site, &outcomes),
-            self.sim.devices.hosts.partition(self.sim.scheduler, host, peer.host, site),
+            self.sim.devices.hosts.offer_partition(self.sim.scheduler, host, peer.host, site),
         ) {
             _ if injected == Some(Disruption::Drop) => Answer::Refusal,
             (0, None) if injected.is_none() => Answer::Usual,
@@ -114,6 +113,7 @@ impl Descriptor<'_> {
     unsafe fn accept(&mut self, from: *mut sockaddr, size: *mut u32, flags: i32) -> i32 {
         let fd = self.fd;
         self.sim.before_socket_use();
+        self.inherit();
         let Some(listener) = self.sim.scheduler.kernel.socket(fd) else {
             let accept = |sim: &mut Sim| match at_once(fd, || accept4::real(fd, from, size, flags) as isize) {
                 // Only who would wait learns of a `shutdown`.
@@ -265,7 +265,7 @@ wrap! {
         let result = if level == libc::SOL_UDP { fail(libc::ENOPROTOOPT) } else { setsockopt::real(fd, level, name, value, size) };
         if result == 0 && !value.is_null() {
             let value = slice::from_raw_parts(value.cast(), size as usize).to_vec();
-            sim.scheduler.kernel.sockets[socket].options.insert((level, name), value);
+            sim.scheduler.kernel_now().set_option(socket, (level, name), value);
         }
         result
     }
@@ -278,24 +278,5 @@ wrap! {
             _ => return getsockopt::real(fd, level, name, value, size),
         };
         address::copy_out(&number, value.cast(), size)
-    }
-
-    // No query leaves the process: glibc only gets numbers.
-    fn getaddrinfo(sim, name: *const c_char, service: *const c_char, hints: *const addrinfo, found: *mut *mut addrinfo) -> i32 {
-        if name.is_null() {
-            return libc::getaddrinfo(name, service, hints, found);
-        }
-        let name = CStr::from_ptr(name).to_string_lossy();
-        let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
-        let server = sim.outside.access.hosts.get(&name.to_ascii_lowercase()).copied();
-        let Some(ip) = sim.devices.hosts.named(&name).map(address_of).or(local).or(server).or(name.parse().ok()) else {
-            if needs_query(&name, hints) {
-                sim.outside.refuses(sim.scheduler, sim.devices, &name);
-            }
-            return libc::EAI_NONAME;
-        };
-        libc::getaddrinfo(CString::new(ip.to_string()).unwrap_or_default().as_ptr(), service, hints, found)
-    } else {
-        confined::check_host(name, hints);
     }
 }

@@ -105,23 +105,27 @@ wrap! {
     }
 
     fn nanosleep(sim, time: *const timespec, left: *mut timespec) -> i32 {
-        let deadline = sim.scheduler.clock.after(nanoseconds(&*time));
+        let deadline = sim.scheduler.deadline_after(nanoseconds(&*time));
         sim.sleep(deadline)
     }
 
     fn clock_nanosleep(sim, clock: i32, flags: i32, time: *const timespec, left: *mut timespec) -> i32 {
         let is_absolute = flags & libc::TIMER_ABSTIME != 0;
-        let deadline = if is_absolute { sim.epochs.deadline(clock, &*time) } else { sim.scheduler.clock.after(nanoseconds(&*time)) };
+        let deadline = if is_absolute {
+            sim.epochs.deadline(sim.scheduler.node_clock(), clock, &*time)
+        } else {
+            sim.scheduler.deadline_after(nanoseconds(&*time))
+        };
         sim.sleep(deadline)
     }
 
     fn usleep(sim, microseconds: u32) -> i32 {
-        let deadline = sim.scheduler.clock.after(u64::from(microseconds) * 1000);
+        let deadline = sim.scheduler.deadline_after(u64::from(microseconds) * 1000);
         sim.sleep(deadline)
     }
 
     fn sleep(sim, seconds: u32) -> u32 {
-        let deadline = sim.scheduler.clock.after(u64::from(seconds) * 1_000_000_000);
+        let deadline = sim.scheduler.deadline_after(u64::from(seconds) * 1_000_000_000);
         sim.sleep(deadline) as u32
     }
 

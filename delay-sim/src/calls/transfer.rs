@@ -16,8 +16,11 @@ use crate::{
         address,
         descriptor::{is_blocking, is_ready, is_stream},
     },
-    turns::{Sim, incident::Faults},
-    wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Site, Switch},
+    turns::{
+        Sim,
+        incident::{Faults, LOSES_WRITE},
+    },
+    wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Rule, Site, Switch},
 };
 use libc::{iovec, msghdr};
 
@@ -35,6 +38,7 @@ impl<'a> Transfer<'a> {
     /// Takes the step before the call.
     pub(super) fn begin(sim: &'a mut Sim, fd: i32, flags: i32) -> Self {
         let site = sim.before_socket_use();
+        Descriptor { sim, fd }.inherit();
         Self { sim, fd, flags, site }
     }
 }
@@ -169,8 +173,8 @@ impl Transfer<'_> {
         let (socket, copied) = (&self.sim.scheduler.kernel.sockets[socket], buffers::scatter(&datagram.bytes, message));
         address::write(socket.shown(datagram.from), message.msg_name.cast(), &raw mut message.msg_namelen);
         message.msg_flags = if copied < datagram.bytes.len() { libc::MSG_TRUNC } else { 0 };
-        let epoch = self.sim.epochs.of(libc::CLOCK_REALTIME);
-        Arrival { socket, datagram: &datagram, epoch }.write_ancillary(message);
+        let date = self.sim.epochs.shown(self.sim.scheduler.node_clock(), libc::CLOCK_REALTIME, datagram.time);
+        Arrival { socket, datagram: &datagram, date }.write_ancillary(message);
         Ok(if flags & libc::MSG_TRUNC == 0 { copied } else { datagram.bytes.len() } as isize)
     }
 
@@ -207,6 +211,17 @@ impl Transfer<'_> {
         self.sim.delivered_on(fd, result)
     }
 
+    /// The `drop` fault that strikes a write of this `length` to the host `peer`, if any.
+    fn drop_before_write(&mut self, peer: usize, length: usize) -> Option<Disruption> {
+        let injected = Faults::of(self.sim).inject_before(Call::Send(peer, length)).map(|it| it.disruption);
+        injected.or_else(|| {
+            let outcomes = ["finds its connection reset", LOSES_WRITE];
+            let count = if self.sim.scheduler.follows(Rule::Retransmission) { 2 } else { 1 };
+            let alternative = self.sim.scheduler.choose_fault(Fault::Drop, self.site, &outcomes[..count]);
+            [None, Some(Disruption::Drop), Some(Disruption::LostWrite)][alternative as usize]
+        })
+    }
+
     fn send_bytes(&mut self, socket: usize, bytes: &[u8]) -> Result<isize, i32> {
         let Self { fd, flags, site, .. } = *self;
         let (me, mut release) = (&self.sim.scheduler.kernel.sockets[socket], 0);
@@ -217,12 +232,16 @@ impl Transfer<'_> {
             return Ok(bytes.len() as isize);
         }
         if let Some(peer) = peer.filter(|_| connection.is_none()) {
-            if Faults::of(self.sim).inject_before(Call::Send(peer.host, bytes.len())).is_some()
-                || self.sim.scheduler.choose_fault(Fault::Drop, site, &["finds its connection reset"]) > 0
-            {
-                self.sim.scheduler.kernel_now().reset(socket);
+            match self.drop_before_write(peer.host, bytes.len()) {
+                Some(Disruption::LostWrite) => {
+                    if let Some(length) = self.sim.scheduler.kernel_now().lose_write(socket, bytes) {
+                        return Ok(length as isize);
+                    }
+                }
+                Some(_) => self.sim.scheduler.kernel_now().reset(socket),
+                None => {}
             }
-            release = self.sim.devices.hosts.partition(self.sim.scheduler, host, peer.host, site).unwrap_or(0);
+            release = self.sim.devices.hosts.offer_partition(self.sim.scheduler, host, peer.host, site).unwrap_or(0);
             self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, peer.host, site);
         }
         Descriptor { sim: self.sim, fd }.write_all(flags, bytes.len(), |sim, sent| {
@@ -249,7 +268,9 @@ impl Transfer<'_> {
     unsafe fn send_datagram(&mut self, socket: usize, message: &msghdr) -> Result<isize, i32> {
         let site = self.site;
         let to = match self.sim.scheduler.kernel.sockets[socket].peer {
-            peer if message.msg_name.is_null() => peer.ok_or(libc::EDESTADDRREQ)?,
+            peer if message.msg_name.is_null() => {
+                self.sim.scheduler.kernel.with_owner(false, peer.ok_or(libc::EDESTADDRREQ)?)
+            }
             _ => self.sim.devices.hosts.destination(
                 self.sim.scheduler,
                 socket,
@@ -261,7 +282,8 @@ impl Transfer<'_> {
         let injected = Faults::of(self.sim).inject_before(Call::Datagram(to.host, buffers::length(message)));
         self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, to.host, site);
         let is_lost = self.sim.scheduler.kernel_now().cut_until(host, to.host).is_some()
-            || self.sim.devices.hosts.partition(self.sim.scheduler, host, to.host, site).is_some()
+            || self.sim.devices.hosts.offer_partition(self.sim.scheduler, host, to.host, site).is_some()
+            || self.sim.scheduler.kernel.cut_until(host, to.host).is_some()
             || self.sim.scheduler.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
         let delays = match injected {
             Some(copy) if copy.disruption == Disruption::Duplicate && !is_lost => vec![0, copy.lasts * MILLISECOND],

@@ -28,7 +28,9 @@ pub(crate) enum NodeEnd {
 pub(crate) struct Hosts {
     /// The names of the hosts from 1.
     pub(crate) nodes: Vec<String>,
-    /// When two hosts, the lower first, can reach each other again.
+    /// The hosts whose names were looked up, and which the test has not started yet.
+    reserved: BTreeSet<usize>,
+    /// Only for old traces: when two hosts, the lower first, can reach each other again.
     heals: BTreeMap<(usize, usize), u64>,
     /// The hosts that run the workload of a `crash_test`.
     pub(crate) workloads: BTreeSet<usize>,
@@ -39,8 +41,35 @@ pub(crate) struct Hosts {
 }
 
 impl Hosts {
+    /// Names have no case, as in DNS.
     pub(crate) fn named(&self, name: &str) -> Option<usize> {
-        self.nodes.iter().position(|node| node == name).map(|index| index + 1)
+        self.nodes.iter().position(|node| node.eq_ignore_ascii_case(name)).map(|index| index + 1)
+    }
+
+    /// Adds a host for a node, unless its name has one reserved. Returns false if the name is taken.
+    pub(crate) fn add(&mut self, name: &str) -> bool {
+        match self.named(name) {
+            Some(host) if self.reserved.remove(&host) => name.clone_into(&mut self.nodes[host - 1]),
+            Some(_) => return false,
+            None => self.nodes.push(name.to_owned()),
+        }
+        true
+    }
+
+    /// Gives an address to a node that may start later. Until then, the host refuses all connections.
+    pub(crate) fn reserve(&mut self, name: &str) -> usize {
+        self.nodes.push(name.to_owned());
+        self.reserved.insert(self.nodes.len());
+        self.nodes.len()
+    }
+
+    pub(crate) fn is_reserved(&self, host: usize) -> bool {
+        self.reserved.contains(&host)
+    }
+
+    /// Whether the test has started any `Node`.
+    pub(crate) fn has_nodes(&self) -> bool {
+        (1..=self.nodes.len()).any(|host| self.is_node(host))
     }
 
     /// As [`Self::named`], and also for the test's host.
@@ -50,7 +79,7 @@ impl Hosts {
 
     /// Whether `host` is a `Node`, which starts again after a crash.
     pub(crate) fn is_node(&self, host: usize) -> bool {
-        host != 0 && !self.workloads.contains(&host)
+        host != 0 && !self.workloads.contains(&host) && !self.is_reserved(host)
     }
 
     pub(crate) fn name(&self, host: usize) -> &str {
@@ -66,15 +95,30 @@ impl Hosts {
         (0..=self.nodes.len()).find(|host| address_of(*host) == ip)
     }
 
-    /// If the hosts are cut off from each other, or the schedule does that now: until when.
-    pub(crate) fn partition(&mut self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) -> Option<u64> {
+    /// Lets the schedule cut the link over which `from` is about to send, in both directions.
+    ///
+    /// In an old trace the kernel knows nothing of this cut. The caller has to apply it, and gets the time at which it heals.
+    pub(crate) fn offer_partition(
+        &mut self,
+        scheduler: &mut Scheduler,
+        from: usize,
+        to: usize,
+        site: Site,
+    ) -> Option<u64> {
         let pair = (from.min(to), from.max(to));
         if from != to
             && scheduler.budgets.may_deviate_with(Fault::Partition)
             && let (length, words) = partition_length(scheduler)
             && scheduler.choose_fault(Fault::Partition, site, &[&format!("is cut off from its peer for {words}")]) > 0
         {
-            self.heals.insert(pair, scheduler.clock.after(length));
+            let heals = scheduler.clock.after(length);
+            if scheduler.follows(Rule::Retransmission) {
+                for link in [(from, to), (to, from)] {
+                    scheduler.kernel_now().cut(link, heals);
+                }
+            } else {
+                self.heals.insert(pair, heals);
+            }
         }
         self.heals.get(&pair).copied().filter(|heals| *heals > scheduler.clock.now())
     }
@@ -94,7 +138,7 @@ impl Hosts {
         let directions = scheduler.choose_fault(Fault::PartialPartition, site, &[&one_way, &two_way]);
         let heals = scheduler.clock.after(length);
         for (from, to) in [(from, to), (to, from)].into_iter().take(directions as usize) {
-            scheduler.kernel.links.cut(from, to, heals);
+            scheduler.kernel.cut((from, to), heals);
         }
     }
 
@@ -163,6 +207,6 @@ impl Hosts {
         if host.is_none() {
             scheduler.facts.learn(Fact::Unreachable, &address.to_string());
         }
-        Ok(Endpoint::destination(host.ok_or(libc::ENETUNREACH)?, address))
+        Ok(scheduler.kernel.with_owner(me.is_stream(), Endpoint::destination(host.ok_or(libc::ENETUNREACH)?, address)))
     }
 }

@@ -1,4 +1,4 @@
-//! The outages that are in force: cut and held links, latency, and nodes that are down or paused.
+//! The outages that are in force: cut and held links, nodes that are down or paused, and the environment of an incident.
 //!
 //! An outage comes from the test's script or from an incident. Outages may overlap, so after each change the state of the links
 //! and of the hosts is derived from all of them.
@@ -6,8 +6,8 @@
 use super::hosts::Hosts;
 use crate::{
     kernel::{Barrier, Link},
-    scheduler::{Scheduler, Wait, queue::Turn},
-    wire::{Act, Kind, Site},
+    scheduler::{Scheduler, Wait, node_clock::NodeClock, queue::Turn},
+    wire::{Act, Kind, MILLISECOND, Site},
 };
 use std::collections::BTreeMap;
 
@@ -22,8 +22,16 @@ pub(crate) enum Outage {
     Down(usize),
     PoweredOff(usize),
     Pause(usize),
-    /// With the most milliseconds.
+    /// With the most milliseconds that a packet takes.
     Latency(u32),
+    /// With the most milliseconds that a write or a sync takes.
+    SlowDisks(u32),
+    Unreachable,
+    SmallBuffers,
+    /// With the node and the milliseconds.
+    Skew(usize, u32),
+    /// With the node and the parts per million.
+    Drift(usize, u32),
 }
 
 impl Outage {
@@ -38,8 +46,20 @@ impl Outage {
             Self::Isolation(node) => between(&[*node], &(1..hosts).collect::<Vec<_>>()),
             Self::PoweredOff(node) => between(&[*node], &(0..hosts).collect::<Vec<_>>()),
             Self::Cut(link) | Self::Hold(link) => vec![*link],
-            Self::Down(_) | Self::Pause(_) | Self::Latency(_) => Vec::new(),
+            Self::Down(_)
+            | Self::Pause(_)
+            | Self::Latency(_)
+            | Self::SlowDisks(_)
+            | Self::Unreachable
+            | Self::SmallBuffers
+            | Self::Skew(..)
+            | Self::Drift(..) => Vec::new(),
         }
+    }
+
+    /// Whether it describes how the machines are set up. Such an outage never ends.
+    pub(crate) fn is_permanent(&self) -> bool {
+        matches!(self, Self::Unreachable | Self::SmallBuffers | Self::Skew(..) | Self::Drift(..))
     }
 
     /// The sentences for its beginning and for its end.
@@ -59,6 +79,11 @@ impl Outage {
             Self::PoweredOff(node) => (name(node).to_owned(), "loses power, and closes no connection", "starts again"),
             Self::Pause(node) => (name(node).to_owned(), "pauses", "resumes"),
             Self::Latency(most) => (format!("a latency of up to {most} ms"), "begins", "ends"),
+            Self::SlowDisks(most) => (format!("a disk latency of up to {most} ms"), "begins", "ends"),
+            Self::Unreachable => ("a cut link".to_owned(), "gives EHOSTUNREACH from here on", ""),
+            Self::SmallBuffers => ("socket buffers".to_owned(), "start small from here on", ""),
+            Self::Skew(node, skew) => (format!("the date of {} is {skew} ms", name(node)), "ahead", ""),
+            Self::Drift(node, drift) => (format!("the clock of {} runs {drift} ppm", name(node)), "fast", ""),
         };
         [begins, ends].map(|verb| format!("{subject} {verb}"))
     }
@@ -99,6 +124,11 @@ pub(crate) enum Source {
 pub(crate) struct Outages(Vec<(Outage, Source)>);
 
 impl Outages {
+    /// The most milliseconds that a write or a sync takes now, if disks are slow.
+    pub(crate) fn disk_latency(&self) -> Option<u32> {
+        self.0.iter().find_map(|(outage, _)| if let Outage::SlowDisks(most) = outage { Some(*most) } else { None })
+    }
+
     pub(crate) fn is_down(&self, host: usize) -> bool {
         self.0.iter().any(|(outage, _)| outage.keeps_down(host))
     }
@@ -135,9 +165,10 @@ impl Outages {
         self.apply(scheduler, hosts);
     }
 
-    /// Brings the links and the paused hosts up to date. A new host needs that too.
+    /// Brings the links, the clocks and the paused hosts up to date. A new host needs that too.
     pub(crate) fn apply(&self, scheduler: &mut Scheduler, hosts: &Hosts) {
         let (mut barriers, mut paused, mut jitter) = (BTreeMap::new(), Vec::new(), None);
+        scheduler.node_clocks.resize(hosts.nodes.len() + 1, NodeClock::default());
         for (outage, _) in &self.0 {
             let barrier = if matches!(outage, Outage::Hold(_)) { Barrier::Hold } else { Barrier::Cut };
             for link in outage.links(hosts.nodes.len() + 1) {
@@ -146,6 +177,10 @@ impl Outages {
             match outage {
                 Outage::Pause(node) => paused.push(*node),
                 Outage::Latency(most) => jitter = Some((scheduler.schedule.seed, *most)),
+                Outage::Unreachable => scheduler.kernel.links.reports_unreachable = true,
+                Outage::SmallBuffers => scheduler.kernel.links.has_small_buffers = true,
+                Outage::Skew(node, skew) => scheduler.node_clocks[*node].skew = u64::from(*skew) * MILLISECOND,
+                Outage::Drift(node, drift) => scheduler.node_clocks[*node].start_drift(*drift, scheduler.clock.now()),
                 _ => {}
             }
         }

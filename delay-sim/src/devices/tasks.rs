@@ -3,7 +3,7 @@
 use super::workers::Workers;
 use crate::{
     history::BODY,
-    scheduler::{Poll, Scheduler},
+    scheduler::{Poll, Process, Scheduler},
     wire::{Fact, Rule, Site, Switch},
 };
 use std::collections::BTreeMap;
@@ -16,6 +16,8 @@ const STEPS_AFTER_PANIC: u32 = 100_000;
 pub(crate) struct Tasks {
     /// By tokio's id.
     processes: BTreeMap<u64, usize>,
+    /// By multi-threaded runtime: the process that has built it.
+    builders: BTreeMap<usize, usize>,
     /// The runtimes that shut down.
     closed: Vec<usize>,
     /// By task: the caller of its panic, and whether the body has gone on since. While the body drops its locals, servers lose their
@@ -54,6 +56,7 @@ impl Tasks {
         let task = self.processes.get(&id).copied().unwrap_or_else(|| {
             let task = scheduler.add_task(site());
             self.processes.insert(id, task);
+            self.move_to_host_of_runtime(scheduler, task, job.runtime);
             task
         });
         scheduler.causes_work();
@@ -64,6 +67,16 @@ impl Tasks {
             if !(has_slot && self.workers.fills_slot(scheduler, task, job.runtime)) {
                 scheduler.make_ready(task);
             }
+        }
+    }
+
+    /// A task on the runtime of a node belongs to that node, even if the test has spawned it through a `Handle`.
+    fn move_to_host_of_runtime(&self, scheduler: &mut Scheduler, task: usize, runtime: usize) {
+        let Some(builder) = self.builders.get(&runtime) else { return };
+        let Process { host, has_crashed, .. } = scheduler.processes[*builder];
+        if host != 0 && scheduler.follows(Rule::WholeNodes) {
+            let task = &mut scheduler.processes[task];
+            (task.host, task.has_crashed, task.has_ended) = (host, has_crashed, has_crashed);
         }
     }
 
@@ -99,6 +112,7 @@ impl Tasks {
     /// A new runtime may have the address of one that is gone.
     pub(crate) fn open(&mut self, scheduler: &Scheduler, runtime: usize) {
         self.closed.retain(|closed| *closed != runtime);
+        self.builders.insert(runtime, scheduler.current);
         self.workers.open_pool(scheduler, runtime);
     }
 

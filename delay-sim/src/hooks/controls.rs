@@ -5,8 +5,8 @@ use crate::{
     devices::{fault_points::Before, hosts::NodeEnd, incident::Injector},
     machine::frames,
     scheduler::{Wait, budgets::OutageLimits},
-    turns::{Sim, crashes::Node},
-    wire::{Act, Control, Fact, Fault, Kind, parse_fault},
+    turns::{Sim, crashes::Node, incident::Faults},
+    wire::{Act, Control, Fact, Fault, Kind, Rule, parse_fault},
 };
 
 #[unsafe(no_mangle)]
@@ -16,6 +16,11 @@ extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
         Ok(request) => sim.hear_test(request, text),
         Err(_) => request.parse().is_ok_and(|hook| super::libraries::hear_library(&mut sim, hook, text)),
     })
+}
+
+fn parse_limits(text: &str) -> Option<OutageLimits> {
+    let [longest, latency] = <[&str; 2]>::from(text.split_once(' ')?).map(|it| it.parse().unwrap_or(u64::MAX));
+    Some(OutageLimits { longest, latency })
 }
 
 impl Sim {
@@ -44,13 +49,16 @@ impl Sim {
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
             (Control::Undecided, _) => self.end(Fact::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
-            (Control::AddNode, None) => {
-                self.files.make_room_for_node();
-                self.scheduler.facts.learn_item(Fact::HasNodes, text);
-                self.devices.hosts.nodes.push(text.to_owned());
-                self.devices.outages.apply(self.scheduler, &self.devices.hosts);
+            (Control::AddNode, _) => return self.add_node(text),
+            (Control::RunsClosuresOnNodes, _) => return self.scheduler.follows(Rule::WholeNodes),
+            (Control::ShareLoopback, _) => {
+                self.scheduler.kernel.shares_ports |= !self.devices.hosts.has_nodes();
+                return self.scheduler.kernel.shares_ports;
             }
-            (Control::EnterNode, Some(host)) => self.devices.hosts.enter_node(self.scheduler, host),
+            (Control::EnterNode, Some(host)) => {
+                self.devices.hosts.enter_node(self.scheduler, host);
+                Faults::of(self).set_clocks();
+            }
             (Control::LeaveNode, _) => self.devices.hosts.leave_node(self.scheduler),
             (Control::AwaitCrash, Some(host)) => {
                 while !self.devices.hosts.ends.contains_key(&host) || self.devices.outages.is_down(host) {
@@ -60,23 +68,18 @@ impl Sim {
             }
             (Control::MayCrash, _) => self.crash_point(Before::Output),
             (Control::Script, _) => return follow_script(self, text).is_some(),
-            (Control::LimitOutages, _) => {
-                let limits = text.split_once(' ').map(|(a, b)| [a, b].map(|it| it.parse().unwrap_or(u64::MAX)));
-                self.scheduler.budgets.outage_limits =
-                    limits.map(|[longest, latency]| OutageLimits { longest, latency });
+            (Control::LimitOutages, _) => self.scheduler.budgets.outage_limits = parse_limits(text),
+            (Control::Skew, _) => {
+                self.scheduler.budgets.skew = text.parse().unwrap_or(u32::MAX);
+                Faults::of(self).set_clocks();
             }
-            (Control::Crash, Some(host)) if self.devices.outages.is_down(host) => {
-                self.devices
-                    .outages
-                    .end(self.scheduler, &self.devices.hosts, frames::site(), |it, _| it.keeps_down(host));
+            (Control::Drift, _) => {
+                self.scheduler.budgets.drift = text.parse().unwrap_or(0);
+                Faults::of(self).set_clocks();
             }
-            (Control::Crash, Some(host)) => {
-                self.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {text}"));
-                self.scheduler.narrate_act(Act::Crash, host, frames::site(), || format!("{text} crashes"));
-                Node { sim: self, host }.restart();
-            }
-            (Control::AddNode, Some(_))
-            | (
+            (Control::EndFaults, _) => Faults::of(self).end_all(),
+            (Control::Crash, Some(host)) => self.restart_node(host, text),
+            (
                 Control::EnterNode
                 | Control::AwaitCrash
                 | Control::Crash
@@ -86,5 +89,26 @@ impl Sim {
             ) => return false,
         }
         true
+    }
+
+    fn restart_node(&mut self, host: usize, name: &str) {
+        if self.devices.outages.is_down(host) {
+            self.devices.outages.end(self.scheduler, &self.devices.hosts, frames::site(), |it, _| it.keeps_down(host));
+        } else {
+            self.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {name}"));
+            self.scheduler.narrate_act(Act::Crash, host, frames::site(), || format!("{name} crashes"));
+            Node { sim: self, host }.restart();
+        }
+    }
+
+    /// Returns false if the `name` is taken.
+    fn add_node(&mut self, name: &str) -> bool {
+        let is_new = self.devices.hosts.add(name);
+        if is_new {
+            self.files.make_room_for_node();
+            self.scheduler.facts.learn_item(Fact::HasNodes, name);
+            self.devices.outages.apply(self.scheduler, &self.devices.hosts);
+        }
+        is_new
     }
 }

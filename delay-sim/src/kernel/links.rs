@@ -17,7 +17,7 @@ pub(super) const UNTIL_LIFTED: u64 = u64::MAX;
 pub(crate) enum Barrier {
     /// Bytes, closes and datagrams wait. Handshakes and acknowledgements pass.
     Hold,
-    /// Nothing passes, and datagrams are lost.
+    /// All packets are lost.
     Cut,
 }
 
@@ -67,6 +67,10 @@ pub(crate) struct Links {
     pub(crate) latencies: BTreeMap<Link, u64>,
     /// A seed, and the most milliseconds that a packet takes on top of that latency.
     pub(crate) jitter: Option<(u64, u32)>,
+    /// ARP fails on a cut link, so TCP reports `EHOSTUNREACH`. Otherwise packets vanish, as at a firewall.
+    pub(crate) reports_unreachable: bool,
+    /// The connections between hosts begin with small buffers.
+    pub(crate) has_small_buffers: bool,
     /// By their times of arrival, and then in the order of their departures.
     pub(super) in_flight: BTreeMap<(u64, u64), Packet>,
     departures: u64,
@@ -81,9 +85,11 @@ impl Links {
         self.barrier(link).map(|_| UNTIL_LIFTED).or(self.cuts.get(&link).copied().filter(|heals| *heals > now))
     }
 
-    /// Nothing passes from one host to the other until the time `heals`.
-    pub(crate) fn cut(&mut self, from: usize, to: usize, heals: u64) {
-        self.cuts.insert((from, to), heals);
+    /// The mean time in nanoseconds that a packet on `link` and its answer take together.
+    pub(super) fn usual_round_trip(&self, (from, to): Link) -> u64 {
+        let fixed = [(from, to), (to, from)].map(|link| self.latencies.get(&link).copied().unwrap_or(0));
+        let jitter = self.jitter.map_or(0, |(_, most)| u64::from(most) * MILLISECOND);
+        fixed.into_iter().fold(jitter, u64::saturating_add)
     }
 
     pub(crate) fn barrier(&self, link: Link) -> Option<Barrier> {
@@ -111,9 +117,25 @@ impl Kernel {
         }
     }
 
+    /// Loses all packets on `link` until the time `heals`.
+    pub(crate) fn cut(&mut self, link: Link, heals: u64) {
+        self.links.cuts.insert(link, heals);
+        (0..self.sockets.len()).for_each(|socket| self.watch_peer(socket));
+    }
+
+    /// Ends the cuts that [`Self::cut`] has made, and the faults that keep connects from being answered.
+    pub(crate) fn end_faults(&mut self) {
+        self.links.cuts.clear();
+        self.answer_all_connects();
+    }
+
     /// Replaces all barriers, and sends what those that are lifted have held back.
     pub(crate) fn set_barriers(&mut self, barriers: BTreeMap<Link, Barrier>) {
+        if barriers == self.links.barriers {
+            return;
+        }
         let mut changed = std::mem::replace(&mut self.links.barriers, barriers);
+        (0..self.sockets.len()).for_each(|socket| self.watch_peer(socket));
         changed.retain(|link, barrier| self.links.barrier(*link) != Some(*barrier));
         if !changed.is_empty() {
             self.resume_streams(|link| changed.contains_key(&link));

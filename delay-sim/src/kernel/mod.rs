@@ -22,8 +22,8 @@ use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     net::{IpAddr, SocketAddr},
 };
-pub(crate) use tcp::{Answer, power_cuts::cut_power};
-use tcp::{Stream, power_cuts};
+pub(crate) use tcp::Answer;
+use tcp::Stream;
 use timer::Timer;
 pub(crate) use udp::Datagram;
 
@@ -46,16 +46,19 @@ pub(crate) enum Object {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Due {
     Timer(usize),
-    /// A socket asks again for its connection, after so many tries.
-    Syn(usize, u32),
-    /// What a socket has sent into a partition arrives.
+    /// A socket sends its SYN again, after so many tries.
+    Syn(usize, usize),
+    /// The network releases the segments of a socket that it has held back.
     Release(usize),
-    /// A socket whose peer has lost power sends its first keepalive probe.
-    Probe(usize),
-    /// Its last probe has had no answer.
-    GiveUp(usize),
+    /// The retransmission or keepalive timer of a socket expires.
+    Connection(usize),
+    /// In an old trace, a socket whose peer has lost power sends its first keepalive probe.
+    OldProbe(usize),
+    /// In an old trace, the last such probe has had no answer.
+    OldGiveUp(usize),
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent flags, as in the kernel")]
 pub(crate) struct Socket {
     pub(crate) host: usize,
     pub(crate) is_v6: bool,
@@ -68,6 +71,8 @@ pub(crate) struct Socket {
     pub(crate) options: BTreeMap<(i32, i32), Vec<u8>>,
     is_read_shut: bool,
     is_write_shut: bool,
+    /// The test has bound it and handed it to a node. The test may still have a copy, so a crash does not close it.
+    is_inherited: bool,
     /// `None` for UDP.
     stream: Option<Stream>,
     datagrams: VecDeque<Datagram>,
@@ -75,9 +80,9 @@ pub(crate) struct Socket {
 
 impl Socket {
     pub(crate) fn new(host: usize, any: IpAddr, is_stream: bool) -> Self {
-        let (peer, error, options, is_read_shut, is_write_shut, datagrams) = Default::default();
+        let (peer, error, options, is_read_shut, is_write_shut, is_inherited, datagrams) = Default::default();
         let (is_v6, local, stream) = (any.is_ipv6(), (any, 0).into(), is_stream.then(Stream::default));
-        Self { host, is_v6, local, peer, error, options, is_read_shut, is_write_shut, stream, datagrams }
+        Self { host, is_v6, local, peer, error, options, is_read_shut, is_write_shut, is_inherited, stream, datagrams }
     }
 
     pub(crate) fn is_stream(&self) -> bool {
@@ -115,11 +120,15 @@ pub(crate) struct Kernel {
     epolls: Vec<Epoll>,
     /// Objects, the epolls that watch them, and under which descriptors.
     watchers: BTreeSet<(Object, usize, i32)>,
-    /// The bound sockets by host, whether it is TCP, and port.
+    /// The bound sockets by host, whether it is TCP, and port. If the hosts share their ports, the host is always 0.
     ports: BTreeMap<(usize, bool, u16), Vec<usize>>,
     ports_given: u16,
-    /// Every port that a socket has had.
-    ports_used: BTreeSet<u16>,
+    /// For each address that was ever bound, by port, whether it is TCP, and IP: the host that has used it last.
+    owners: BTreeMap<(u16, bool, IpAddr), usize>,
+    /// The test has called `Node::share_loopback`.
+    pub(crate) shares_ports: bool,
+    /// The execution replays a trace from before [`Rule::Retransmission`](crate::wire::Rule::Retransmission).
+    pub(crate) has_old_rules: bool,
     /// The sockets for which the program has asked for any free port.
     pub(crate) seekers: Vec<usize>,
     pub(crate) links: Links,
@@ -178,7 +187,8 @@ impl Kernel {
 
     /// The process of `host` is killed.
     pub(crate) fn kill(&mut self, host: usize) {
-        let is_its = |object: &Object| matches!(object, Object::Socket(socket) if self.sockets[*socket].host == host);
+        let is_owned = |socket: &Socket| socket.host == host && !socket.is_inherited;
+        let is_its = |object: &Object| matches!(object, Object::Socket(socket) if is_owned(&self.sockets[*socket]));
         for fd in self.descriptors.iter().filter(|(_, object)| is_its(object)).map(|(fd, _)| *fd).collect::<Vec<_>>() {
             self.close(fd);
         }
@@ -202,8 +212,9 @@ impl Kernel {
                 Some((_, Due::Timer(timer))) => self.wake(Object::Timer(timer), IN),
                 Some((_, Due::Syn(socket, tries))) => self.ask(socket, tries),
                 Some((_, Due::Release(socket))) => self.flush(socket),
-                Some((_, Due::Probe(socket))) => power_cuts::probe(self, socket),
-                Some((_, Due::GiveUp(socket))) => power_cuts::give_up(self, socket),
+                Some((_, Due::Connection(socket))) => self.expire(socket),
+                Some((_, Due::OldProbe(socket))) => self.old_probe(socket),
+                Some((_, Due::OldGiveUp(socket))) => self.old_give_up(socket),
                 None => {}
             }
         }

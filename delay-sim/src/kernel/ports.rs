@@ -1,4 +1,7 @@
 //! Which socket may have an address, and which one gets what is sent there.
+//!
+//! Each host has its own ports, unless the test has called `Node::share_loopback`. Then all hosts share one set of ports, as the
+//! servers in one process do, and a packet goes to the host that has bound its address last.
 
 use super::{Kernel, Socket};
 use crate::wire::mix;
@@ -28,10 +31,6 @@ impl Endpoint {
 }
 
 impl Socket {
-    fn key(&self) -> (usize, bool, u16) {
-        (self.host, self.is_stream(), self.local.port())
-    }
-
     fn takes(&self, ip: IpAddr) -> bool {
         match self.local.ip() {
             IpAddr::V4(Ipv4Addr::UNSPECIFIED) => ip.is_ipv4(),
@@ -71,13 +70,59 @@ impl Socket {
 }
 
 impl Kernel {
+    /// The host in whose set of ports `host` binds.
+    fn namespace(&self, host: usize) -> usize {
+        if self.shares_ports { 0 } else { host }
+    }
+
+    fn key(&self, socket: usize) -> (usize, bool, u16) {
+        let socket = &self.sockets[socket];
+        (self.namespace(socket.host), socket.is_stream(), socket.local.port())
+    }
+
+    fn note_owner(&mut self, socket: usize) {
+        let me = &self.sockets[socket];
+        if me.local.ip().is_unspecified() {
+            // Packets for a particular IP would otherwise still go to an earlier owner.
+            let stale: Vec<_> = self.owners_of(me.local.port()).filter(|(key, _)| key.1 == me.is_stream()).collect();
+            self.owners.extend(stale.into_iter().map(|(key, _)| (key, me.host)));
+        }
+        self.owners.insert((me.local.port(), me.is_stream(), me.local.ip()), me.host);
+    }
+
+    fn owners_of(&self, port: u16) -> impl Iterator<Item = ((u16, bool, IpAddr), usize)> {
+        let from_port = self.owners.range((port, false, Ipv4Addr::UNSPECIFIED.into())..);
+        from_port.take_while(move |(key, _)| key.0 == port).map(|(key, host)| (*key, *host))
+    }
+
+    /// If the hosts share their ports: `to`, on the host that has bound that address last. That host may be down by now.
+    pub(crate) fn with_owner(&self, is_stream: bool, to: Endpoint) -> Endpoint {
+        if !self.shares_ports {
+            return to;
+        }
+        let takes = |ip: IpAddr| ip == to.address.ip() || ip.is_unspecified();
+        let owners = self.owners_of(to.address.port()).filter(|(key, _)| key.1 == is_stream && takes(key.2));
+        owners.min_by_key(|(key, _)| key.2.is_unspecified()).map_or(to, |(_, host)| Endpoint { host, ..to })
+    }
+
+    /// A process of `host` uses `socket`. If the hosts share their ports, a node takes over a listener or a UDP socket that the
+    /// test has bound for it, which is how tests give their servers free ports.
+    pub(crate) fn inherit(&mut self, socket: usize, host: usize) {
+        let me = &mut self.sockets[socket];
+        let is_server = me.is_listening() || !me.is_stream() && me.local.port() != 0;
+        if self.shares_ports && me.host == 0 && host != 0 && is_server {
+            (me.host, me.is_inherited) = (host, true);
+            self.note_owner(socket);
+        }
+    }
+
     pub(super) fn is_taken(&self, socket: usize) -> bool {
-        let (me, others) = (&self.sockets[socket], self.ports.get(&self.sockets[socket].key()));
+        let (me, others) = (&self.sockets[socket], self.ports.get(&self.key(socket)));
         others.into_iter().flatten().any(|other| *other != socket && me.conflicts_with(&self.sockets[*other]))
     }
 
     pub(crate) fn bind(&mut self, socket: usize, address: SocketAddr) -> Result<(), i32> {
-        let (host, is_stream, 0) = self.sockets[socket].key() else { return Err(libc::EINVAL) };
+        let (host, is_stream, 0) = self.key(socket) else { return Err(libc::EINVAL) };
         let mut free = (0..FREE_PORTS).map(|_| {
             self.ports_given = (self.ports_given + 1) % FREE_PORTS;
             FIRST_FREE_PORT + self.ports_given
@@ -92,12 +137,12 @@ impl Kernel {
             return Err(libc::EADDRINUSE);
         }
         self.enter_port(socket);
-        self.ports_used.insert(port);
+        self.note_owner(socket);
         Ok(())
     }
 
     pub(crate) fn was_bound(&self, port: u16) -> bool {
-        self.ports_used.contains(&port)
+        self.owners_of(port).next().is_some()
     }
 
     /// Whether the program has bound a free port and closed it again, which is how tests find a port for another process.
@@ -105,11 +150,10 @@ impl Kernel {
         self.seekers.iter().any(|socket| self.references.get(&super::Object::Socket(*socket)) == Some(&0))
     }
 
-    /// Whether `host` has a socket on a port of its own choice, as servers have and clients do not.
+    /// Whether `host` listens or has a socket on a port of its own choice, as servers do and clients do not.
     pub(crate) fn has_server(&self, host: usize) -> bool {
-        [false, true].iter().any(|is_stream| {
-            self.ports.range((host, *is_stream, 1)..(host, *is_stream, FIRST_FREE_PORT)).next().is_some()
-        })
+        let mut bound = self.ports.values().flatten().map(|socket| &self.sockets[*socket]);
+        bound.any(|it| it.host == host && (it.is_listening() || it.local.port() < FIRST_FREE_PORT))
     }
 
     pub(crate) fn has_listener(&self, at: Endpoint) -> bool {
@@ -117,7 +161,7 @@ impl Kernel {
     }
 
     pub(super) fn enter_port(&mut self, socket: usize) {
-        self.ports.entry(self.sockets[socket].key()).or_default().push(socket);
+        self.ports.entry(self.key(socket)).or_default().push(socket);
     }
 
     /// Gives the socket a port if it has none.
@@ -127,7 +171,7 @@ impl Kernel {
     }
 
     pub(super) fn unbind(&mut self, socket: usize) {
-        let key = self.sockets[socket].key();
+        let key = self.key(socket);
         let sockets = self.ports.entry(key).or_default();
         sockets.retain(|other| *other != socket);
         if sockets.is_empty() {
@@ -140,7 +184,8 @@ impl Kernel {
     pub(super) fn receiver(&self, is_stream: bool, from: Endpoint, to: Endpoint) -> Option<usize> {
         let takes = |socket: &usize| {
             let socket = &self.sockets[*socket];
-            let is_open = if is_stream { socket.is_listening() } else { socket.peer.is_none_or(|peer| peer == from) };
+            let is_peer = |peer: Endpoint| peer == from || self.shares_ports && peer.address == from.address;
+            let is_open = if is_stream { socket.is_listening() } else { socket.peer.is_none_or(is_peer) };
             is_open && socket.takes(to.address.ip())
         };
         let rank = |socket: &usize| {
@@ -149,7 +194,12 @@ impl Kernel {
             let lot = shares.then(|| mix(from.address.port().into(), *socket as u64));
             (!local.ip().is_unspecified(), peer.is_some(), !is_v6, lot)
         };
-        self.ports.get(&(to.host, is_stream, to.address.port()))?.iter().copied().filter(takes).max_by_key(rank)
+        self.ports
+            .get(&(self.namespace(to.host), is_stream, to.address.port()))?
+            .iter()
+            .copied()
+            .filter(takes)
+            .max_by_key(rank)
     }
 }
 

@@ -116,6 +116,7 @@ impl Kernel {
             libc::EINPROGRESS => "gets no answer to its connect from",
             libc::ECONNREFUSED => "is refused a connection to",
             libc::ETIMEDOUT => "gets ETIMEDOUT on its connection to",
+            libc::EHOSTUNREACH => "gets EHOSTUNREACH on its connection to",
             _ => "gets a reset of its connection to",
         };
         let failure = timeline.add(Act::Failure, (self.sockets[socket].host, peer.host), text);

@@ -7,6 +7,7 @@ use crate::{
     access::Access,
     history::facts::Facts,
     machine::real_time::{self, SECOND, nanoseconds},
+    scheduler::node_clock::NodeClock,
     wire::{Fact, Pace, Schedule},
 };
 use libc::timespec;
@@ -44,19 +45,25 @@ impl Epochs {
         self.are_fresh
     }
 
-    /// What `clock` shows at the virtual time 0.
-    pub(crate) fn of(&self, clock: i32) -> u64 {
-        if is_date(clock) { self.date } else { self.uptime }
+    /// What `clock` shows on a `node` when its reading is 0.
+    fn origin(&self, node: NodeClock, clock: i32) -> u64 {
+        if is_date(clock) { self.date + node.skew } else { self.uptime }
     }
 
-    /// The virtual time at which `clock` shows `time`.
-    pub(crate) fn deadline(&self, clock: i32, time: &timespec) -> u64 {
-        nanoseconds(time).saturating_sub(self.of(clock))
+    /// What `clock` shows on a `node` at a virtual `time`.
+    pub(crate) fn shown(&self, node: NodeClock, clock: i32, time: u64) -> u64 {
+        self.origin(node, clock) + node.reading(time)
+    }
+
+    /// The virtual time at which `clock` shows `time` on a `node`.
+    pub(crate) fn deadline(&self, node: NodeClock, clock: i32, time: &timespec) -> u64 {
+        node.time_of(nanoseconds(time).saturating_sub(self.origin(node, clock)))
     }
 
     /// Only libc knows the clock of a condition variable. The two clocks are decades apart, so the time tells which one is meant.
-    pub(crate) fn deadline_on_either_clock(&self, time: &timespec) -> u64 {
-        self.deadline(if time.tv_sec as u64 > DATE / 2 { libc::CLOCK_REALTIME } else { libc::CLOCK_MONOTONIC }, time)
+    pub(crate) fn deadline_on_either_clock(&self, node: NodeClock, time: &timespec) -> u64 {
+        let clock = if time.tv_sec as u64 > DATE / 2 { libc::CLOCK_REALTIME } else { libc::CLOCK_MONOTONIC };
+        self.deadline(node, clock, time)
     }
 
     /// The program reads `clock` at the virtual time `now`. A fresh date moves so that it is never behind the server's. With a

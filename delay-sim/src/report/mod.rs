@@ -74,6 +74,9 @@ fn judge(scheduler: &mut Scheduler, devices: &Devices) {
             scheduler.facts.set(fact, text);
         }
     }
+    if scheduler.budgets.states_environment() && devices.hosts.has_nodes() {
+        scheduler.facts.learn(Fact::StatesEnvironment, "");
+    }
     if scheduler.deadlines().next().is_some() {
         scheduler.facts.learn(Fact::HasTimer, "");
     }

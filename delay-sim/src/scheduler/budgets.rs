@@ -19,6 +19,9 @@ pub(crate) struct Budgets {
     pub(crate) applicable: BTreeSet<Fault>,
     spent: Vec<Fault>,
     pub(crate) outage_limits: Option<OutageLimits>,
+    /// What the test has passed to `skew`, in milliseconds, and to `drift`.
+    pub(crate) skew: u32,
+    pub(crate) drift: u32,
     allows_unstated_outages: bool,
     /// A schedule with an incident has no deviations.
     allows_deviations: bool,
@@ -36,6 +39,11 @@ impl Budgets {
     /// Whether a random incident may have outages.
     pub(crate) fn allows_outages(&self) -> bool {
         self.allows_unstated_outages || self.outage_limits.is_some()
+    }
+
+    /// Whether the test has asked for latency or for wrong clocks, which need no fault.
+    pub(crate) fn states_environment(&self) -> bool {
+        self.outage_limits.is_some() || self.skew > 0 || self.drift > 0
     }
 
     /// Whether a deviation may inject `fault`.
@@ -72,6 +80,11 @@ impl Budgets {
         if *self.left.entry(fault).or_insert(most) > 0 {
             self.allowed.entry(fault).or_default();
         }
+    }
+
+    /// Allows no further fault of any kind.
+    pub(crate) fn exhaust(&mut self) {
+        self.left.values_mut().for_each(|left| *left = 0);
     }
 
     pub(crate) fn clear(&mut self) {

@@ -10,6 +10,7 @@ pub(crate) mod budgets;
 pub(crate) mod clock;
 pub(crate) mod lateness;
 mod light;
+pub(crate) mod node_clock;
 mod overtime;
 pub(crate) mod queue;
 mod recording;
@@ -40,6 +41,7 @@ use body::Body;
 use budgets::Budgets;
 use clock::Clock;
 use lateness::{Late, Timer};
+use node_clock::NodeClock;
 use queue::{Queue, Turn};
 use steps::Spin;
 use workloads::Workloads;
@@ -204,6 +206,8 @@ pub(crate) struct Scheduler {
     pub(crate) budgets: Budgets,
     pub(crate) workloads: Workloads,
     pub(crate) clock: Clock,
+    /// By host. A host without an entry has the virtual time.
+    pub(crate) node_clocks: Vec<NodeClock>,
     pub(crate) kernel: Kernel,
     pub(crate) history: History,
     pub(crate) facts: Facts,
@@ -214,6 +218,7 @@ impl Scheduler {
         let (current, body, steps, cut_at, threads, kinds, blocked, clock, facts) = Default::default();
         let mut kernel = Kernel::default();
         kernel.timeline = (limits.is_narrated && schedule.settings.follows(Rule::Timeline)).then(Default::default);
+        kernel.has_old_rules = !schedule.settings.follows(Rule::Retransmission);
         Self {
             queue: Queue::new(schedule.settings.explorer),
             delays: Delays { sweep: Sweep::new(&schedule.sweep), ..Delays::default() },
@@ -227,6 +232,7 @@ impl Scheduler {
             paused_hosts: Vec::new(),
             suspended: Vec::new(),
             alarm: None,
+            node_clocks: Vec::new(),
             schedule,
             limits,
             current,
@@ -244,6 +250,16 @@ impl Scheduler {
 
     pub(crate) fn me(&mut self) -> &mut Process {
         &mut self.processes[self.current]
+    }
+
+    /// The clock of the running process's host.
+    pub(crate) fn node_clock(&self) -> NodeClock {
+        self.node_clocks.get(self.processes[self.current].host).copied().unwrap_or_default()
+    }
+
+    /// The virtual time at which the running process's clock will have measured so many `nanoseconds` from now.
+    pub(crate) fn deadline_after(&self, nanoseconds: u64) -> u64 {
+        self.clock.after(self.node_clock().virtual_duration(nanoseconds))
     }
 
     /// The kernel, brought up to the present.

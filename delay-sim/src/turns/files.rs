@@ -1,8 +1,8 @@
 //! The steps before calls on files.
 
-use super::Sim;
+use super::{Sim, incident::Faults};
 use crate::{
-    devices::{disk::Inode, fault_points::Before},
+    devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
     machine::{errno::fail, frames},
     real::files::{Operation, descriptor_path, narrate_sync},
@@ -90,9 +90,11 @@ impl Sim {
     /// `sync` and `syncfs`.
     pub(crate) fn sync_all(&mut self) {
         self.before_sync(None);
-        self.files.record_stores(self.scheduler);
-        let host = self.scheduler.disk_host();
-        self.files.disk.sync_host(host);
-        narrate_sync(self.scheduler, None);
+        Faults::of(self).on_disk(Call::Sync, |sim| {
+            sim.files.record_stores(sim.scheduler);
+            let host = sim.scheduler.disk_host();
+            sim.files.disk.sync_host(host);
+            narrate_sync(sim.scheduler, None);
+        });
     }
 }

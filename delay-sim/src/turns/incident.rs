@@ -8,12 +8,17 @@ use crate::{
         incident::{Call, Strike},
         outages::Outage,
     },
-    kernel::cut_power,
     machine::frames,
     real::files::crash::Cause,
-    scheduler::queue::Turn,
-    wire::{Disruption, Fact, Injection, Kind, Site},
+    scheduler::{Wait, queue::Turn},
+    wire::{Act, Disruption, Fact, Injection, Kind, MILLISECOND, Site, mix},
 };
+
+/// Most writes only reach the page cache. On a slow disk, one write in this many has to wait.
+const SLOW_WRITE_PERIOD: u64 = 8;
+
+pub(crate) const LOSES_WRITE: &str = "has a write lost although it succeeds, and its connection reset";
+pub(crate) const FAILS_LOOKUP: &str = "fails to look up a name";
 
 /// The faults that may be due at the present call.
 pub(crate) struct Faults<'a> {
@@ -43,6 +48,8 @@ impl<'a> Faults<'a> {
             let text = match (disruption, call) {
                 (Disruption::Duplicate, _) => "has a datagram duplicated",
                 (Disruption::NoAnswer, _) => "gets no answer to its connect, as from a full backlog",
+                (Disruption::LostWrite, _) => LOSES_WRITE,
+                (Disruption::FailedLookup, _) => FAILS_LOOKUP,
                 (_, Call::Connect(_)) => "finds its connection refused",
                 (_, Call::Send(..)) => "finds its connection reset",
                 _ => "loses a datagram",
@@ -62,6 +69,66 @@ impl<'a> Faults<'a> {
         }
     }
 
+    /// Makes a `call` that writes or syncs a file, after its crash point. On a slow disk, the running thread waits meanwhile.
+    ///
+    /// The thread waits either before or after the call takes effect. So a crash during a sync can lose the data, and a sync need
+    /// not cover what other threads write while it lasts.
+    pub(crate) fn on_disk<T>(&mut self, kind: Call, call: impl FnOnce(&mut Sim) -> T) -> T {
+        let (before, after) = match self.disk_wait(kind) {
+            Some((time, true)) => (time, 0),
+            Some((time, false)) => (0, time),
+            None => return call(self.sim),
+        };
+        self.wait_for_disk(before);
+        let result = call(self.sim);
+        self.wait_for_disk(after);
+        result
+    }
+
+    /// The nanoseconds that the present call on a file takes, and whether they pass before the call takes effect.
+    fn disk_wait(&mut self, kind: Call) -> Option<(u64, bool)> {
+        let Sim { scheduler, devices: Devices { injector, hosts, outages, .. }, .. } = &mut *self.sim;
+        let (most, host) = (outages.disk_latency()?, scheduler.me().host);
+        // `Node::start` returns when all threads wait. It would return too early if a starting node waited for its disk.
+        if !hosts.is_node(host) || scheduler.waits().any(|wait| *wait == Wait::Idle) {
+            return None;
+        }
+        let [time, order, turn] =
+            [1, 2, 3].map(|nth| Some(mix(injector.as_ref()?.lot_of_last_call(scheduler, host), nth)));
+        let is_slow = kind == Call::Sync || turn?.is_multiple_of(SLOW_WRITE_PERIOD);
+        is_slow.then_some((time? % (u64::from(most) + 1) * MILLISECOND, order?.is_multiple_of(2)))
+    }
+
+    fn wait_for_disk(&mut self, time: u64) {
+        if time > 0 {
+            let deadline = self.sim.scheduler.clock.after(time);
+            self.sim.pause(Wait::Time, Some(deadline));
+        }
+    }
+
+    /// Gives the nodes the wrong clocks that are due, after the test has added a node or asked for wrong clocks.
+    pub(crate) fn set_clocks(&mut self) {
+        let Devices { injector, hosts, .. } = &mut *self.sim.devices;
+        let due = injector.as_mut().map(|injector| injector.wrong_clocks(self.sim.scheduler, hosts));
+        for injection in due.into_iter().flatten() {
+            self.inject(injection, Site::default(), Before::Output);
+        }
+    }
+
+    /// The test calls `end_faults`.
+    pub(crate) fn end_all(&mut self) {
+        let (Sim { scheduler, devices: Devices { injector, hosts, outages, .. }, .. }, site) =
+            (&mut *self.sim, frames::site());
+        scheduler.narrate_act(Act::EndFaults, 0, site, String::new);
+        scheduler.budgets.exhaust();
+        if let Some(injector) = injector {
+            injector.end_faults(scheduler);
+        }
+        scheduler.kernel_now().end_faults();
+        outages.end(scheduler, hosts, site, |outage, _| !outage.is_permanent());
+        self.sim.deliver();
+    }
+
     /// All processes wait. Returns whether a fault was due.
     pub(super) fn inject_when_idle(&mut self) -> bool {
         let due = self.sim.devices.injector.as_mut().and_then(|injector| injector.when_idle(self.sim.scheduler));
@@ -75,7 +142,7 @@ impl<'a> Faults<'a> {
         let Some((outage, source)) = outage else { return Some(injection) };
         outages.begin(self.sim.scheduler, hosts, outage.clone(), source, site);
         if let Outage::PoweredOff(host) = outage {
-            cut_power(self.sim.scheduler.kernel_now(), host);
+            self.sim.scheduler.kernel_now().cut_power(host);
         }
         if let Outage::Down(host) | Outage::PoweredOff(host) = outage {
             self.sim.files.record_stores(self.sim.scheduler);

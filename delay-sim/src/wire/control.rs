@@ -27,6 +27,10 @@ named! {
         Settle = "settle",
         /// The answer is false if the name is taken.
         AddNode = "add node",
+        /// The answer is false if the execution replays a trace in which the closure of a node ran on the test's host.
+        RunsClosuresOnNodes = "runs closures on nodes",
+        /// The answer is false if a node exists already.
+        ShareLoopback = "share loopback",
         EnterNode = "enter node",
         LeaveNode = "leave node",
         /// Waits until the node has crashed or finished. The answer says whether it has crashed.
@@ -39,6 +43,12 @@ named! {
         Script = "script",
         /// With the longest outage and the highest latency in milliseconds, and a space between them.
         LimitOutages = "limit outages",
+        /// With the milliseconds.
+        Skew = "skew",
+        /// With the parts per million.
+        Drift = "drift",
+        /// Ends all outages, and sets all budgets of faults to 0.
+        EndFaults = "end faults",
         BeginWorkload = "begin workload",
         /// The answer says whether the running workload has had a deferred crash.
         HasCrashed = "has crashed",

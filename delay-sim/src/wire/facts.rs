@@ -34,6 +34,8 @@ named! {
         BodyRunsTasks = "body-runs-tasks",
         /// It has sent or connected to a simulated socket.
         UsesNetwork = "uses-network",
+        /// A test with a `Node` has called `limit_outages`, `skew` or `drift`. So it gets incidents even without any fault.
+        StatesEnvironment = "states-environment",
         /// With each [`AllowedFault`] and a tab after it.
         AllowedFaults = "allowed-faults",
         /// With the [`Incident`](super::Incident) that took place.

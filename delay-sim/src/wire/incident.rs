@@ -9,6 +9,9 @@ use std::{fmt, str::FromStr};
 /// The name of the host that runs the test's function.
 pub const TEST_HOST: &str = "the test";
 
+/// A long outage lasts at least this many milliseconds, since a program may compare times without ever waiting for that long.
+const LONG_OUTAGE_MIN: u64 = 120_000;
+
 named! {
     /// What an [`Injection`] does.
     Disruption {
@@ -16,6 +19,10 @@ named! {
         Drop = "drop",
         /// A request for a connection gets no answer.
         NoAnswer = "no-answer",
+        /// A write succeeds, but its bytes are lost and its connection is reset.
+        LostWrite = "lost-write",
+        /// The look-up of a node's name fails.
+        FailedLookup = "failed-lookup",
         /// A copy of a datagram arrives when the injection ends.
         Duplicate = "duplicate",
         /// The two groups cannot reach each other. All other hosts reach both.
@@ -31,21 +38,43 @@ named! {
         Pause = "pause",
         /// Each packet between two hosts takes up to [`Injection::amount`] milliseconds.
         Latency = "latency",
+        /// A node's write or sync of a file takes up to [`Injection::amount`] milliseconds.
+        SlowDisks = "slow-disks",
+        /// TCP reports `EHOSTUNREACH` on a cut link. This one and those below last until the end.
+        Unreachable = "unreachable",
+        /// The connections between hosts begin with small buffers.
+        SmallBuffers = "small-buffers",
+        /// The node's date is [`Injection::amount`] milliseconds ahead.
+        Skew = "skew",
+        /// The node's clocks run fast by [`Injection::amount`] parts per million.
+        Drift = "drift",
     }
 }
 
 impl Disruption {
-    /// The budget that it spends.
+    /// The budget that it spends. One that spends none is part of the incident's *environment*.
     pub fn fault(self) -> Option<Fault> {
         Some(match self {
-            Self::Drop | Self::NoAnswer => Fault::Drop,
+            Self::Drop | Self::NoAnswer | Self::LostWrite | Self::FailedLookup => Fault::Drop,
             Self::Duplicate => Fault::Duplicate,
             Self::Partition => Fault::Partition,
             Self::Cut | Self::OneWayCut => Fault::PartialPartition,
             Self::Crash | Self::PowerCut => Fault::Crash,
             Self::Pause => Fault::Pause,
-            Self::Latency => return None,
+            Self::Latency | Self::SlowDisks | Self::Unreachable | Self::SmallBuffers | Self::Skew | Self::Drift => {
+                return None;
+            }
         })
+    }
+
+    /// Whether the latency of `limit_outages` is its limit.
+    pub fn is_slowness(self) -> bool {
+        matches!(self, Self::Latency | Self::SlowDisks)
+    }
+
+    /// Whether it concerns a node's clock. Such an injection begins as soon as the node exists and the test has asked for it.
+    pub fn is_of_clock(self) -> bool {
+        matches!(self, Self::Skew | Self::Drift)
     }
 }
 
@@ -53,14 +82,14 @@ impl Disruption {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Injection {
     pub disruption: Disruption,
-    /// The host whose calls are counted. A crash or a pause strikes this host.
+    /// The host whose calls are counted. A crash, a pause or a wrong clock strikes this host.
     pub host: String,
     pub at: u64,
     /// The fault comes before this call of the host on a socket or a file, counted from 1 at the time `at`. With 0, the fault
     /// comes at that time as soon as all tasks wait.
     pub call: u32,
     pub lasts: u64,
-    /// For a crash, the index of the state of the disk. For latency, its upper limit.
+    /// For a crash, the index of the state of the disk. Otherwise see [`Disruption`].
     pub amount: u32,
     /// The two sides of a partition. A one-way cut stops what the first side sends.
     pub groups: [Vec<String>; 2],
@@ -72,12 +101,14 @@ impl Injection {
         Self { disruption, host: host.to_owned(), at, call, lasts: 0, amount: 0, groups: Default::default() }
     }
 
-    /// Whether it is harsher than the faults of release 0.4, which deviations still inject.
+    /// Whether a failure that needs it is the risk `outages`, unless the test has called `limit_outages`.
     pub fn is_outage(&self) -> bool {
-        !self.disruption.fault().is_some_and(Fault::can_be_instant)
-            || self.disruption == Disruption::PowerCut
-            || self.lasts > 0
-            || self.call == 0
+        match self.disruption.fault() {
+            Some(fault) => {
+                !fault.can_be_instant() || self.disruption == Disruption::PowerCut || self.lasts > 0 || self.call == 0
+            }
+            None => self.disruption.is_slowness() || self.disruption == Disruption::Unreachable,
+        }
     }
 }
 
@@ -170,6 +201,13 @@ record! {
     }
 }
 
+impl Scale {
+    /// The length of an outage that outlasts all waits of the program.
+    pub fn long_outage(self) -> u64 {
+        LONG_OUTAGE_MIN.max(3 * self.longest_wait.max(self.span))
+    }
+}
+
 record! {
     /// The limits of one random incident.
     #[derive(Copy)]
@@ -178,7 +216,7 @@ record! {
         /// After this step all outages end, and no further fault comes.
         steps: u32,
         most_faults: u32,
-        may_have_latency: bool,
+        has_environment: bool,
         /// The first outage is to outlast all waits of the program.
         is_long: bool,
     }

@@ -1,6 +1,6 @@
 //! All that the simulator keeps so that the traces and pins of earlier releases still show their failures.
 //!
-//! A new search follows every [`Rule`]. A saved trace follows only the rules of its revision. Revisions 1, 3 and 4 were released.
+//! A new search follows every [`Rule`]. A saved trace follows only the rules of its revision. Revisions 1, 3, 4 and 5 were released.
 //!
 //! Replaying an old trace under the present rules would not do, for two reasons.
 //!
@@ -20,7 +20,7 @@ use std::{
 };
 
 /// The revision of the rules of a new search. A trace that names no revision has the first.
-pub const REVISION: u32 = 5;
+pub const REVISION: u32 = 6;
 
 /// Without [`Rule::RequestTime`], a request is held back for fewer requests and steps, by this factor.
 pub const SHORT_HOLD_DIVISOR: u32 = 10;
@@ -82,6 +82,14 @@ pub enum Rule {
     LateChildren,
     /// An execution ends soon after the panic of a task that nobody can join. Before, it ran to its end or its limit.
     EndAfterPanic,
+    /// TCP retransmits with backoff on a cut link, and gives up in the end. Before, see `kernel/tcp/old_traces.rs`.
+    Retransmission,
+    /// The closure of `Node::start`, and any task on a node's runtime, runs on that node. Before, the closure ran on the test's
+    /// host, and a task ran on the host that had spawned it.
+    WholeNodes,
+    /// The look-up of a node ignores case, succeeds before that node starts, and can fail as a fault. Before, it took no step,
+    /// and found only a started node with exactly that name.
+    Lookups,
 }
 
 impl Rule {
@@ -111,6 +119,7 @@ impl Rule {
             | Self::FrameworkRequests
             | Self::PresentValues
             | Self::HandlerEvents => 5,
+            Self::Retransmission | Self::WholeNodes | Self::Lookups => 6,
         }
     }
 }

@@ -29,6 +29,8 @@ named! {
         Start = "start",
         /// The test calls `explore_from_here`.
         Explore = "explore",
+        /// The test calls `end_faults`.
+        EndFaults = "end-faults",
         /// The text of this and of the next two is a sentence.
         Crash = "crash",
         Outage = "outage",

@@ -20,7 +20,7 @@ use delay_formats::{
     protocol::{self, Event, Verdict, quoted, suggested},
     symptom,
 };
-use delay_sim::wire::{Disruption, Fact, Injection, Schedule};
+use delay_sim::wire::{Fact, Injection, Schedule};
 use std::{collections::BTreeSet, io, path::Path};
 
 /// With the test's result and the heading, a report of this many rows fits a screen of 50. A timeline comes on top of that.
@@ -34,7 +34,7 @@ pub(super) const FOUND_BY_A_PIN: &str = "found by a pin";
 
 /// A line with the least limits that allow these `faults`.
 fn limits_to_state(faults: &[Injection]) -> String {
-    let (latencies, outages): (Vec<_>, Vec<_>) = faults.iter().partition(|it| it.disruption == Disruption::Latency);
+    let (latencies, outages): (Vec<_>, Vec<_>) = faults.iter().partition(|it| it.disruption.is_slowness());
     let longest = outages.iter().map(|it| it.lasts).max().unwrap_or(0);
     let latency = latencies.iter().map(|it| it.amount).max().unwrap_or(0);
     format!(

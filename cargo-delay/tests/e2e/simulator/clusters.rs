@@ -1,4 +1,4 @@
-//! Scripted faults and random incidents, on the programs of `tests/unchanged/clusters.rs`.
+//! Scripted faults and random incidents, on the programs of `clusters.rs`, `links.rs` and `nodes.rs` in `tests/unchanged`.
 
 use crate::support::{
     simulator::Simulator,
@@ -11,6 +11,26 @@ use std::time::Duration;
 #[test]
 fn the_controls_of_a_node_do_what_they_say() {
     explore("30", "clusters::scripted").ends_with(0).says(&["5 tests run: 5 passed"]);
+}
+
+#[test]
+fn broken_links_are_those_of_linux() {
+    SERVICE.cargo_test(&[], &["--lib", "--", "links::", "also_runs_plainly"]).ends_with(0).says(&["2 passed"]);
+    explore("1", "links:: --max-delays 0 --without risks").ends_with(0).says(&["no delay in 1 schedule"]);
+}
+
+#[test]
+fn nodes_get_the_environment_that_their_test_states() {
+    explore("100", "nodes::right also_runs_plainly --without risks").ends_with(0).says(&["9 passed"]);
+    explore("1", "a_name_that_no_node_gets").says(&["OPEN", "`--server database"]);
+    explore("200", "nodes::wrong --without slow-tasks,cancellation").ends_with(100).says(&[
+        "a lost write of the test",
+        "a network that reports EHOSTUNREACH",
+        "a disk latency of up to 1 ms",
+        "the store does not open",
+        "invariant one leader does not hold after leads/b = true",
+        "2 with a risk, 3 failed",
+    ]);
 }
 
 #[test]
@@ -81,7 +101,7 @@ fn the_incident_that_a_sample_reports_repeats_the_sample() {
     let mut simulator = Simulator::start_matching(&SERVICE, "clients_reach_both_groups");
     let mut run = |incident: &str, seed, draw| {
         let settings =
-            format!("tokio prr as-written crash=2 drop=1 pause=1 partial-partition=1 revision=5 incident={incident}");
+            format!("tokio prr as-written crash=2 drop=1 pause=1 partial-partition=1 revision=6 incident={incident}");
         let schedule = Schedule { draw, ..Schedule::new(settings.parse().unwrap(), seed, Vec::new()) };
         let mut replies = simulator.run(&schedule, Budget::default().limits(Duration::MAX));
         replies.retain(|it| matches!(it, Reply::Totals(_) | Reply::Fact(Fact::Incident | Fact::Scale, _)));
@@ -92,8 +112,7 @@ fn the_incident_that_a_sample_reports_repeats_the_sample() {
     let scale = run("", 0, Some(Draw::Measure)).0.parse().unwrap();
     for seed in 0..60 {
         // The smaller limits on steps cut outages short.
-        let sample =
-            Sample { scale, steps: 2_000 + 100 * seed, most_faults: 9, may_have_latency: true, is_long: false };
+        let sample = Sample { scale, steps: 2_000 + 100 * seed, most_faults: 9, has_environment: true, is_long: false };
         let (incident, drawn) = run("", seed.into(), Some(Draw::Sample(sample)));
         assert_eq!(run(&incident, seed.into(), None).1, drawn);
     }

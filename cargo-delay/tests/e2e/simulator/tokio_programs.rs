@@ -105,11 +105,6 @@ fn what_cannot_be_explored_is_said() {
 }
 
 #[test]
-fn a_node_that_starts_later_is_no_outside_server() {
-    explore("10", "a_peer_starts_later").ends_with(0).says(&["1 passed"]);
-}
-
-#[test]
 fn histories_are_checked_for_linearizability() {
     explore("200", "histories:: --no-fail-fast").ends_with(100).says(&[
         "not linearizable: Read of bob returned Value(0); allowed: Value(1) or Value(2)",

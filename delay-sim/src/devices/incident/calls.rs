@@ -14,6 +14,7 @@ const RARE_CALLS: u32 = 2;
 /// What a host is about to do. The sockets' calls have the receiving host, and then the number of bytes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Call {
+    Lookup(usize),
     Connect(usize),
     Send(usize, usize),
     Datagram(usize, usize),
@@ -24,7 +25,7 @@ pub(crate) enum Call {
 impl Call {
     pub(super) fn peer(self) -> Option<usize> {
         match self {
-            Self::Connect(peer) | Self::Send(peer, _) | Self::Datagram(peer, _) => Some(peer),
+            Self::Lookup(peer) | Self::Connect(peer) | Self::Send(peer, _) | Self::Datagram(peer, _) => Some(peer),
             Self::Write | Self::Sync => None,
         }
     }
@@ -32,7 +33,11 @@ impl Call {
     /// Whether `disruption` can come just before this call.
     pub(super) fn admits(self, disruption: Disruption) -> bool {
         match disruption {
+            _ if disruption.fault().is_none() => true,
+            _ if matches!(self, Self::Lookup(_)) => disruption == Disruption::FailedLookup,
+            Disruption::FailedLookup => false,
             Disruption::Drop => self.peer().is_some(),
+            Disruption::LostWrite => matches!(self, Self::Send(..)),
             Disruption::NoAnswer => matches!(self, Self::Connect(_)),
             Disruption::Duplicate => matches!(self, Self::Datagram(..)),
             Disruption::Crash | Disruption::PowerCut => !matches!(self, Self::Connect(_)),
@@ -43,7 +48,8 @@ impl Call {
     /// Whether this call of `host` is an occasion for `fault`.
     pub(super) fn is_occasion_for(self, fault: Fault, host: usize, hosts: &Hosts) -> bool {
         match fault {
-            Fault::Drop => self.admits(Disruption::Drop),
+            Fault::Drop => self.peer().is_some(),
+            _ if matches!(self, Self::Lookup(_)) => false,
             Fault::Duplicate => self.admits(Disruption::Duplicate),
             Fault::Partition | Fault::PartialPartition => self.peer().is_some_and(|peer| peer != host),
             Fault::Crash | Fault::Pause => hosts.is_node(host) || self.peer().is_some_and(|peer| hosts.is_node(peer)),
@@ -100,6 +106,11 @@ struct HostCalls {
 pub(super) struct Calls(BTreeMap<usize, HostCalls>);
 
 impl Calls {
+    /// The millisecond of the last call of `host`, and the number of that call within the millisecond.
+    pub(super) fn last(&self, host: usize) -> (u64, u32) {
+        self.0.get(&host).map_or((0, 0), |calls| (calls.at, calls.nth))
+    }
+
     pub(super) fn add(&mut self, host: usize, call: Call, at: u64) -> Occasion {
         let calls = self.0.entry(host).or_default();
         (calls.at, calls.nth) = (at, if calls.at == at { calls.nth + 1 } else { 1 });

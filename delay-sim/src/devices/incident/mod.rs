@@ -4,6 +4,7 @@
 //! execution reports the faults that took place, with the anchors at which they did. Following that report repeats the execution.
 
 mod calls;
+mod environment;
 mod sampler;
 mod scale;
 mod shapes;
@@ -14,12 +15,13 @@ use super::{
 };
 use crate::{
     scheduler::Scheduler,
-    wire::{Disruption, Draw, Fact, Fault, Incident, Injection, MILLISECOND, Schedule, Site},
+    wire::{Disruption, Draw, Fact, Fault, Incident, Injection, MILLISECOND, Schedule, Site, mix},
 };
 pub(crate) use calls::Call;
 use calls::Calls;
 use sampler::Sampler;
 pub(crate) use scale::Measurement;
+use std::collections::BTreeSet;
 
 fn millisecond(scheduler: &Scheduler) -> u64 {
     scheduler.clock.now() / MILLISECOND
@@ -33,6 +35,10 @@ fn may_inject(scheduler: &Scheduler, fault: Fault) -> bool {
 pub(crate) struct Injector {
     /// The faults that are still to come, each with the number of calls that it still waits for.
     pending: Vec<(Injection, u32)>,
+    /// The wrong clocks that are still to come.
+    pending_clocks: Vec<Injection>,
+    /// For which nodes and kinds of wrong clock the sampler has made its choice.
+    drawn_clocks: BTreeSet<(usize, Disruption)>,
     injected: Vec<Injection>,
     /// The indices of the injected faults whose outages have not ended.
     lasting: Vec<usize>,
@@ -50,8 +56,12 @@ pub(crate) struct Strike {
 impl Injector {
     /// There is none unless the schedule has an incident.
     pub(super) fn new(Schedule { settings, seed, draw, .. }: &Schedule) -> Option<Self> {
+        let (pending_clocks, others): (Vec<_>, Vec<_>) =
+            settings.incident.as_ref()?.0.iter().cloned().partition(|it| it.disruption.is_of_clock());
         Some(Self {
-            pending: settings.incident.as_ref()?.0.iter().map(|it| (it.clone(), it.call)).collect(),
+            pending: others.into_iter().map(|it| (it.clone(), it.call)).collect(),
+            pending_clocks,
+            drawn_clocks: BTreeSet::new(),
             injected: Vec::new(),
             lasting: Vec::new(),
             calls: Calls::default(),
@@ -65,6 +75,38 @@ impl Injector {
         self.sampler.iter_mut().for_each(|sampler| sampler.sample.scale.skips_set_up = false);
     }
 
+    /// The test has called `end_faults`. Faults that were drawn already no longer come.
+    pub(crate) fn end_faults(&mut self, scheduler: &mut Scheduler) {
+        self.pending.clear();
+        self.lasting.clear();
+        self.sampler.iter_mut().for_each(Sampler::skip_environment);
+        scheduler.alarm = None;
+    }
+
+    /// The test has added a node, or asked for wrong clocks. Returns the wrong clocks that are due now.
+    pub(crate) fn wrong_clocks(&mut self, scheduler: &Scheduler, hosts: &Hosts) -> Vec<Injection> {
+        let (at, mut due) = (millisecond(scheduler), Vec::new());
+        for node in (1..=hosts.nodes.len()).filter(|host| hosts.is_node(*host)) {
+            for (disruption, limit) in environment::clock_limits(scheduler) {
+                let is_saved = |it: &mut Injection| it.disruption == disruption && hosts.named(&it.host) == Some(node);
+                let saved = self.pending_clocks.extract_if(.., is_saved).next().map(|it| it.amount.min(limit));
+                let sampler = self.sampler.as_mut().filter(|_| self.drawn_clocks.insert((node, disruption)));
+                let amount = saved.or(sampler.is_some_and(Sampler::draws_wrong_clock).then_some(limit));
+                due.extend(
+                    amount.map(|amount| Injection { amount, ..Injection::new(disruption, hosts.name(node), at, 0) }),
+                );
+            }
+        }
+        due
+    }
+
+    /// A random number for the last call of `host`. Earlier calls have no influence, so that an incident keeps its course when
+    /// one of its faults is left out.
+    pub(crate) fn lot_of_last_call(&self, scheduler: &Scheduler, host: usize) -> u64 {
+        let (at, nth) = self.calls.last(host);
+        [host as u64, at, nth.into()].into_iter().fold(scheduler.schedule.seed, mix)
+    }
+
     /// The running host is about to make a `call`. Returns the faults that are due before it.
     pub(crate) fn before_call(&mut self, scheduler: &mut Scheduler, hosts: &Hosts, call: Call) -> Vec<Injection> {
         let (host, at) = (scheduler.me().host, millisecond(scheduler));
@@ -74,10 +116,11 @@ impl Injector {
         if !faults.is_empty() {
             scheduler.budgets.applicable.extend(&faults);
             self.measurement.iter_mut().for_each(|it| it.add_call(occasion, &faults));
-            if let Some(sampler) = self.sampler.as_mut().filter(|_| self.pending.is_empty()) {
-                self.pending
-                    .extend(sampler.draw(scheduler, hosts, occasion, &faults).iter().map(|it| (it.clone(), it.call)));
-            }
+        }
+        let may_begin = !faults.is_empty() || scheduler.budgets.outage_limits.is_some();
+        if let Some(sampler) = self.sampler.as_mut().filter(|_| may_begin && self.pending.is_empty()) {
+            self.pending
+                .extend(sampler.draw(scheduler, hosts, occasion, &faults).iter().map(|it| (it.clone(), it.call)));
         }
         let is_due = |(injection, calls_left): &mut (Injection, u32)| {
             let counts = injection.call > 0 && injection.at <= at && injection.host == hosts.name(host);
@@ -117,7 +160,7 @@ impl Injector {
         mut injection: Injection,
     ) -> Option<Strike> {
         match scheduler.budgets.outage_limits {
-            Some(limits) if injection.disruption == Disruption::Latency => {
+            Some(limits) if injection.disruption.is_slowness() => {
                 injection.amount = limits.latency.min(injection.amount.into()) as u32;
             }
             Some(limits) => injection.lasts = injection.lasts.min(limits.longest),
@@ -129,13 +172,22 @@ impl Injector {
             injection.groups.each_ref().map(|it| it.iter().filter_map(|it| hosts.index(it)).collect::<Vec<_>>());
         let link = groups[0].first().copied().zip(groups[1].first().copied());
         let outage = match injection.disruption {
-            Disruption::Drop | Disruption::NoAnswer | Disruption::Duplicate => None,
+            Disruption::Drop
+            | Disruption::NoAnswer
+            | Disruption::LostWrite
+            | Disruption::FailedLookup
+            | Disruption::Duplicate => None,
             Disruption::Partition | Disruption::Cut => Some(link.map(|_| Outage::Partition(groups))?),
             Disruption::OneWayCut => Some(Outage::Cut(link?)),
             Disruption::Crash => Some(Outage::Down(node?)),
             Disruption::PowerCut => Some(Outage::PoweredOff(node?)),
             Disruption::Pause => Some(Outage::Pause(node?)),
             Disruption::Latency => Some(Outage::Latency(injection.amount)),
+            Disruption::SlowDisks => Some(Outage::SlowDisks(injection.amount)),
+            Disruption::Unreachable => Some(Outage::Unreachable),
+            Disruption::SmallBuffers => Some(Outage::SmallBuffers),
+            Disruption::Skew => Some(Outage::Skew(hosts.named(&injection.host)?, injection.amount)),
+            Disruption::Drift => Some(Outage::Drift(hosts.named(&injection.host)?, injection.amount)),
         };
         if let Some(fault) = injection.disruption.fault() {
             scheduler.budgets.has_left(fault).then(|| scheduler.budgets.spend(fault))?;
@@ -145,7 +197,7 @@ impl Injector {
         }
         let index = self.injected.len();
         self.injected.push(injection.clone());
-        self.lasting.extend(outage.is_some().then_some(index));
+        self.lasting.extend(outage.as_ref().is_some_and(|it| !it.is_permanent()).then_some(index));
         self.set_alarm(scheduler);
         Some(Strike { injection, outage: outage.map(|outage| (outage, Source::Incident(index))) })
     }

@@ -6,7 +6,7 @@
 
 use super::{
     calls::{Focus, Occasion},
-    may_inject,
+    environment, may_inject,
     shapes::{Phase, Shapes},
 };
 use crate::{
@@ -30,6 +30,10 @@ struct Gap {
 pub(super) struct Sampler {
     pub(super) sample: Sample,
     random: Stream,
+    /// The environment has random numbers of its own, so that a new kind of it does not redraw the faults.
+    environment: Stream,
+    /// The environment of the network and the disks has been drawn.
+    has_drawn_environment: bool,
     gap: Gap,
     /// The kind of the next fault, while it waits for a call that is an occasion for it.
     next: Option<Fault>,
@@ -48,10 +52,30 @@ impl Sampler {
         let all = focus.calls(sample.scale).max(1);
         let calls = if random.below(2) == 0 { random.below(all) } else { random.log_uniform(1, all) - 1 };
         let (gap, starts_degraded) = (Gap { from: 0, focus, calls }, random.below(2) == 0);
-        Self { sample, random, gap, next: None, starts_degraded, ends: Vec::new() }
+        let environment = Stream::new(seed, "environment");
+        Self {
+            sample,
+            random,
+            environment,
+            has_drawn_environment: false,
+            gap,
+            next: None,
+            starts_degraded,
+            ends: Vec::new(),
+        }
     }
 
-    /// The faults to inject at this call or soon after it. Their calls count from this one, which is an occasion for these `faults`.
+    /// If the environment of the network and the disks has not begun yet, it never does.
+    pub(super) fn skip_environment(&mut self) {
+        self.has_drawn_environment = true;
+    }
+
+    /// Whether a node gets a wrong clock. As in the model, a clock is either right or as wrong as the test allows.
+    pub(super) fn draws_wrong_clock(&mut self) -> bool {
+        self.sample.has_environment && self.environment.below(2) == 0
+    }
+
+    /// The injections for this call or soon after it, whose `call` counts from this one. `faults` are the kinds that can come here.
     pub(super) fn draw(
         &mut self,
         scheduler: &Scheduler,
@@ -63,16 +87,21 @@ impl Sampler {
         if scale.skips_set_up || scheduler.steps > steps || most_faults == 0 {
             return Vec::new();
         }
-        let due = self.due_fault(scheduler, occasion, faults);
-        let may_have_latency = !hosts.nodes.is_empty() && std::mem::take(&mut self.sample.may_have_latency);
-        let mut shapes = Shapes { random: &mut self.random, sample: &mut self.sample, scheduler, hosts, occasion };
-        let mut injections = Vec::from_iter(may_have_latency.then(|| shapes.latency()).flatten());
-        if let Some((fault, phase)) = due {
-            let (injection, long) = (shapes.injection(fault, phase), shapes.long_duration());
+        let mut injections = Vec::new();
+        if self.sample.has_environment && hosts.has_nodes() && !std::mem::replace(&mut self.has_drawn_environment, true)
+        {
+            let host = hosts.name(occasion.host);
+            injections = environment::draw(&mut self.environment, scheduler, scale, host, occasion.at);
+        }
+        if !faults.is_empty()
+            && let Some((fault, phase)) = self.due_fault(scheduler, occasion, faults)
+        {
+            let mut shapes = Shapes { random: &mut self.random, sample: &mut self.sample, scheduler, hosts, occasion };
+            let injection = shapes.injection(fault, phase);
             self.sample.most_faults -= 1;
             self.ends.push(injection.at + injection.lasts);
             if phase != Phase::Start {
-                self.gap = self.next_gap(occasion.at, long);
+                self.gap = self.next_gap(occasion.at);
             }
             injections.push(injection);
         }
@@ -112,10 +141,11 @@ impl Sampler {
         ))
     }
 
-    /// The gap after a fault in the millisecond `now`. An outage that is `long` seldom ends before the test does.
-    fn next_gap(&mut self, now: u64, long: u64) -> Gap {
+    /// The gap after a fault in the millisecond `now`.
+    fn next_gap(&mut self, now: u64) -> Gap {
         let scale = self.sample.scale;
-        let recovery = self.ends.iter().copied().rfind(|end| (now + 1..long).contains(end));
+        // A long outage seldom ends before the test does.
+        let recovery = self.ends.iter().copied().rfind(|end| (now + 1..scale.long_outage()).contains(end));
         let (from, focus, most) = self.random.weighted([
             (1, (0, Focus::All, 16)),
             (2, (0, Focus::Notable, 8)),

@@ -7,14 +7,8 @@ use super::calls::{Call, Focus, Occasion};
 use crate::{
     devices::hosts::Hosts,
     scheduler::Scheduler,
-    wire::{Disruption, Fault, Injection, LATENESS, Sample, Scale, Stream},
+    wire::{Disruption, Fault, Injection, Sample, Scale, Stream},
 };
-
-/// A long outage lasts at least this many milliseconds, since a program may compare times without ever waiting for that long.
-const LONG_OUTAGE_MIN: u64 = 120_000;
-
-/// Unless the test states its limits, a packet takes at most this part of the program's shortest wait.
-const LATENCY_DIVISOR: u64 = 8;
 
 /// The state of the cluster when a fault comes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,19 +44,6 @@ impl Shapes<'_> {
         Injection::new(disruption, self.hosts.name(self.occasion.host), self.occasion.at, 1)
     }
 
-    pub(super) fn latency(&mut self) -> Option<Injection> {
-        let usual = (self.sample.scale.shortest_wait / LATENCY_DIVISOR).clamp(1, LATENESS.into());
-        let most = self.scheduler.budgets.outage_limits.map_or(usual, |limits| limits.latency);
-        let amount = self.random.pick([0, most.min(usual).div_ceil(4), most])?.try_into().unwrap_or(u32::MAX);
-        let latency = Injection { amount, lasts: self.long_duration(), ..self.at_this_call(Disruption::Latency) };
-        (amount > 0 && self.scheduler.budgets.allows_outages()).then_some(latency)
-    }
-
-    pub(super) fn long_duration(&self) -> u64 {
-        let Scale { span, longest_wait, .. } = self.sample.scale;
-        LONG_OUTAGE_MIN.max(3 * longest_wait.max(span))
-    }
-
     fn duration(&mut self, fault: Fault, phase: Phase) -> u64 {
         let Scale { span, shortest_wait, longest_wait, .. } = self.sample.scale;
         let (shortest, longest) = (shortest_wait.max(1), longest_wait.max(1));
@@ -73,7 +54,7 @@ impl Shapes<'_> {
             longest + self.random.below(2 * longest),
             // A protocol that counts its ticks has timeouts that are longer than all its waits.
             1 + self.random.below(span),
-            self.long_duration(),
+            self.sample.scale.long_outage(),
         ];
         let weights = match (fault, phase) {
             _ if fault == Fault::Drop || !self.scheduler.budgets.allows_outages() => return 0,
@@ -92,7 +73,9 @@ impl Shapes<'_> {
         let (Occasion { host, call, focus, at, .. }, is_harsh) =
             (self.occasion, self.scheduler.budgets.allows_outages());
         let disruption = match (fault, self.random.below(2) == 0) {
+            (Fault::Drop, _) if matches!(call, Call::Lookup(_)) => Disruption::FailedLookup,
             (Fault::Drop, true) if matches!(call, Call::Connect(_)) => Disruption::NoAnswer,
+            (Fault::Drop, true) if matches!(call, Call::Send(..)) => Disruption::LostWrite,
             (Fault::Drop | Fault::IoError, _) => Disruption::Drop,
             (Fault::Duplicate, _) => Disruption::Duplicate,
             (Fault::Partition, _) => Disruption::Partition,

@@ -39,8 +39,10 @@ fn a_partition_cuts_one_pair_of_hosts_for_30_seconds() {
     let (mut scheduler, Devices { mut hosts, .. }) = on_node("rr partition=1", &[("main", 1, 1)]);
     for (milliseconds, is_cut) in [(0, true), (29_999, true), (30_001, false)] {
         scheduler.clock.jump_to(milliseconds * MILLISECOND);
-        let cuts = [(1, 1), (1, 2), (2, 1), (0, 1)]
-            .map(|(from, to)| hosts.partition(&mut scheduler, from, to, line(1)).is_some());
+        let cuts = [(1, 1), (1, 2), (2, 1), (0, 1)].map(|(from, to)| {
+            hosts.offer_partition(&mut scheduler, from, to, line(1));
+            scheduler.kernel_now().cut_until(from, to).is_some()
+        });
         assert_eq!(cuts, [false, is_cut, is_cut, false]);
     }
 }

@@ -1,9 +1,13 @@
 //! TCP connections, from `listen` to the reset. There is no TIME_WAIT: the port of a closed socket is free at once.
 //!
-//! A partial partition holds back bytes and closes in the cut direction, and the acknowledgements for the other direction. So in
-//! the other direction one more segment arrives, and the rest waits for its acknowledgement. A handshake needs both directions.
+//! A segment passes up to three stages. It waits at its sender while the link is cut (`retransmission.rs`). The network holds it
+//! while the test or the schedule says so. Then it travels for the latency of the link.
 
-pub(super) mod power_cuts;
+mod buffers;
+mod old_traces;
+mod retransmission;
+#[cfg(test)]
+mod tests;
 
 use super::{
     ANY, Due, HUP, IN, Kernel, OUT, Object, Socket,
@@ -11,17 +15,19 @@ use super::{
     ports::Endpoint,
 };
 use crate::wire::Fate;
+use retransmission::Timer;
 use std::{collections::VecDeque, mem};
 
 const SECOND: u64 = 1_000_000_000;
 
-/// Linux's defaults: after the last try, which ends 127 s after the first, a connect times out.
-const SYN_TRIES: u32 = 7;
-const BACKLOG_MAX: usize = 4096;
+/// The time from one SYN to the next, as in Linux 6.5 and later. After the last wait, at 131 s, the connect times out.
+const SYN_WAITS: [u64; 11] =
+    [SECOND, SECOND, SECOND, SECOND, SECOND, 2 * SECOND, 4 * SECOND, 8 * SECOND, 16 * SECOND, 32 * SECOND, 64 * SECOND];
 
-/// About what the two sides buffer on loopback, unless the program says otherwise.
-const SEND_BYTES: usize = 2 << 20;
-const RECEIVE_BYTES: usize = 128 << 10;
+/// Linux sends three ARP requests, one each second, before it calls a neighbour unreachable.
+const ARP_TIMEOUT: u64 = 3 * SECOND;
+
+const BACKLOG_MAX: usize = 4096;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum State {
@@ -58,15 +64,22 @@ pub(crate) struct Stream {
     /// A write or a poll may have found no room, so room is an event.
     was_full: bool,
     pub(super) inbox: VecDeque<u8>,
-    /// What a partition holds back.
+    /// How many bytes the program has read.
+    bytes_read: usize,
+    /// The segments that wait for a retransmission.
+    unsent: VecDeque<Segment>,
+    /// The segments that have left, and that the network holds back.
     held: VecDeque<Segment>,
-    /// The bytes that are held back or on their way.
-    held_bytes: usize,
+    /// The bytes that were written and have not arrived yet.
+    pending_bytes: usize,
     /// When the last segment that it has sent arrives. No later one overtakes that.
     last_arrival: u64,
-    /// Its host has lost power, and knows nothing of the connection any more.
+    /// When the last packet of the peer arrived.
+    last_heard: u64,
+    timer: Option<Timer>,
+    /// The connection was aborted at this end, or its host has lost power. Any packet for it is answered with a reset.
     is_forgotten: bool,
-    /// Until when a partial partition holds back the acknowledgement of what was sent.
+    /// Only for old traces: until when a cut holds back the acknowledgement of what was sent.
     unacknowledged_until: u64,
     /// Of a listener: the connections that wait for `accept`.
     queue: VecDeque<usize>,
@@ -89,32 +102,11 @@ impl Socket {
     pub(crate) fn connected_peer(&self) -> Option<Endpoint> {
         self.peer.filter(|_| !self.is_stream() || self.is(State::Connected))
     }
-
-    /// Linux doubles what is asked for, and has a floor.
-    fn buffer(&self, name: i32, usual: usize) -> usize {
-        match self.option(libc::SOL_SOCKET, name, 0) {
-            0 => usual,
-            asked => 2 * (asked as usize).clamp(2304, 212_992),
-        }
-    }
 }
 
 impl Kernel {
     fn stream(&mut self, socket: usize) -> &mut Stream {
         self.sockets[socket].stream.as_mut().expect("the caller has seen that it is TCP")
-    }
-
-    /// How many bytes a connected socket can still send, and how many in all.
-    fn room(&self, socket: usize) -> (usize, usize) {
-        let Some(Stream { other, held_bytes, .. }) = self.sockets[socket].stream else { return (0, 0) };
-        let whole = self.sockets[socket].buffer(libc::SO_SNDBUF, SEND_BYTES)
-            + self.sockets[other].buffer(libc::SO_RCVBUF, RECEIVE_BYTES);
-        (whole.saturating_sub(held_bytes + self.available(other)), whole)
-    }
-
-    fn is_writable(&self, socket: usize) -> bool {
-        let (room, whole) = self.room(socket);
-        room >= whole / 3
     }
 
     pub(super) fn stream_events(&self, socket: usize, stream: &Stream, common: u32) -> u32 {
@@ -207,46 +199,110 @@ impl Kernel {
         self.sockets[socket].stream.as_ref().is_some_and(|stream| stream.is_orphan || stream.state == State::Done)
     }
 
-    /// Sends the request for a connection, which has had no answer `tries` times.
-    pub(super) fn ask(&mut self, socket: usize, tries: u32) {
+    /// Sends the SYN of `socket`, after so many `tries` that have had no answer.
+    pub(super) fn ask(&mut self, socket: usize, tries: usize) {
         let (Some(to), answer) = (self.sockets[socket].peer, self.stream(socket).answer) else { return };
         let from = self.sockets[socket].source(to);
         let is_cut = self.cut_until(from.host, to.host).or(self.cut_until(to.host, from.host)).is_some();
         let answer = if is_cut { Answer::Silence } else { answer };
         let listener = self.receiver(true, from, to).filter(|_| answer == Answer::Usual);
         let has_room = |stream: &Stream| stream.queue.len() <= stream.backlog;
+        let waits: &[u64] = if self.has_old_rules { &old_traces::SYN_WAITS } else { &SYN_WAITS };
+        let (waited, user_timeout) = (waits[..tries].iter().sum::<u64>(), self.sockets[socket].user_timeout());
+        let patience = user_timeout.filter(|_| !self.has_old_rules).unwrap_or(u64::MAX);
         match listener {
-            _ if tries == SYN_TRIES => self.fail(socket, libc::ETIMEDOUT),
-            Some(listener) if has_room(self.stream(listener)) => {
-                let Socket { is_v6, options, .. } = &self.sockets[listener];
-                let (is_v6, options) = (*is_v6, options.clone());
-                let stream = Some(Stream { state: State::Connected, other: socket, ..Stream::default() });
-                let blank = Socket::new(to.host, to.address.ip(), true);
-                let other =
-                    self.add_socket(Socket { is_v6, local: to.address, peer: Some(from), options, stream, ..blank });
-                self.enter_port(other);
-                self.stream(listener).queue.push_back(other);
-                let stream = self.stream(socket);
-                (stream.state, stream.other) = (State::Connected, other);
-                self.wake(Object::Socket(socket), ANY);
-                self.wake(Object::Socket(listener), IN);
+            _ if tries == waits.len() || waited >= patience => self.fail(socket, libc::ETIMEDOUT),
+            _ if is_cut && self.links.reports_unreachable && waited >= ARP_TIMEOUT => {
+                self.fail(socket, libc::EHOSTUNREACH);
             }
+            Some(listener) if has_room(self.stream(listener)) => self.establish(socket, listener, [from, to]),
             None if answer != Answer::Silence => self.fail(socket, libc::ECONNREFUSED),
             _ => {
                 self.record_failure(socket, libc::EINPROGRESS);
-                self.agenda.insert((self.now + (SECOND << tries), Due::Syn(socket, tries + 1)));
+                self.agenda.insert((self.now + waits[tries].min(patience - waited), Due::Syn(socket, tries + 1)));
             }
         }
+    }
+
+    /// Connects `socket` to a new socket, which waits for `listener` to accept it.
+    fn establish(&mut self, socket: usize, listener: usize, [from, to]: [Endpoint; 2]) {
+        let Socket { is_v6, options, .. } = &self.sockets[listener];
+        let (is_v6, options, last_heard) = (*is_v6, options.clone(), self.now);
+        let stream = Some(Stream { state: State::Connected, other: socket, last_heard, ..Stream::default() });
+        let blank = Socket::new(to.host, to.address.ip(), true);
+        let other = self.add_socket(Socket { is_v6, local: to.address, peer: Some(from), options, stream, ..blank });
+        self.enter_port(other);
+        self.stream(listener).queue.push_back(other);
+        let stream = self.stream(socket);
+        (stream.state, stream.other, stream.last_heard) = (State::Connected, other, last_heard);
+        self.wake(Object::Socket(socket), ANY);
+        self.wake(Object::Socket(listener), IN);
+    }
+
+    /// From now on the network answers the SYNs that a fault has silenced.
+    pub(super) fn answer_all_connects(&mut self) {
+        self.sockets.iter_mut().filter_map(|it| it.stream.as_mut()).for_each(|stream| stream.answer = Answer::Usual);
     }
 
     fn fail(&mut self, socket: usize, error: i32) {
         if !self.stream(socket).is_orphan {
             self.record_failure(socket, error);
         }
-        self.stream(socket).state = State::Done;
+        self.forget(socket);
         self.sockets[socket].error = error;
         self.sockets[socket].shut(libc::SHUT_RDWR);
         self.wake(Object::Socket(socket), ANY);
+    }
+
+    /// Ends the connection at this end, without telling the peer. The segments that wait for a retransmission are lost.
+    fn forget(&mut self, socket: usize) {
+        self.stop_timer(socket);
+        let (has_old_rules, stream) = (self.has_old_rules, self.stream(socket));
+        (stream.state, stream.is_forgotten) = (State::Done, stream.is_forgotten || !has_old_rules);
+        let unsent = mem::take(&mut stream.unsent);
+        self.discard(socket, &unsent);
+    }
+
+    /// The last `segments` of `socket` never arrive.
+    fn discard(&mut self, socket: usize, segments: &VecDeque<Segment>) {
+        let stream = self.stream(socket);
+        stream.pending_bytes = stream.pending_bytes.saturating_sub(segments.iter().map(Segment::length).sum());
+        let count = segments.iter().filter(|it| it.is_recorded()).count();
+        self.timeline.iter_mut().for_each(|it| it.discard(socket, count));
+    }
+
+    /// Ends the connection with a reset, which is lost if the link is cut.
+    fn abort(&mut self, socket: usize) {
+        self.forget(socket);
+        self.transmit(socket, Segment::Reset, 0);
+    }
+
+    /// `host` forgets its connections, and what it has not sent yet. A peer finds out only by sending something.
+    pub(crate) fn cut_power(&mut self, host: usize) {
+        let is_in_use = |it: &Stream| it.state == State::Connected || !it.held.is_empty() || !it.unsent.is_empty();
+        for socket in 0..self.sockets.len() {
+            if self.sockets[socket].host == host && self.sockets[socket].stream.as_ref().is_some_and(is_in_use) {
+                self.forget(socket);
+                let stream = self.stream(socket);
+                stream.is_forgotten = true;
+                let (other, held) = (stream.other, mem::take(&mut stream.held));
+                self.discard(socket, &held);
+                if self.has_old_rules {
+                    self.old_notice_power_cut(other);
+                }
+            }
+        }
+    }
+
+    /// Accepts what fits of `bytes` as a write does, but loses them and resets the connection. Only the next call fails.
+    pub(crate) fn lose_write(&mut self, socket: usize, bytes: &[u8]) -> Option<usize> {
+        let (other, length) = (self.other_end(socket)?, bytes.len().min(self.room(socket).0));
+        let is_accepted = length > 0 && !self.sockets[socket].is_write_shut;
+        if is_accepted {
+            self.record_segment([socket, other], &bytes[..length], Fate::Lost, false);
+        }
+        self.reset(socket);
+        is_accepted.then_some(length)
     }
 
     /// Both ends of a connection fail.
@@ -260,10 +316,15 @@ impl Kernel {
 
     /// The socket is as new, and those that waited for it to accept them are reset.
     fn disconnect(&mut self, socket: usize) {
+        self.stop_timer(socket);
         self.agenda.retain(|(_, due)| !matches!(due, Due::Syn(asking, _) if *asking == socket));
         for waiting in mem::take(self.stream(socket)).queue {
             self.unbind(waiting);
-            self.reset(waiting);
+            if self.has_old_rules {
+                self.reset(waiting);
+            } else if self.sockets[waiting].is(State::Connected) {
+                self.abort(waiting);
+            }
         }
         let me = &mut self.sockets[socket];
         (me.peer, me.is_read_shut, me.is_write_shut) = (None, false, false);
@@ -312,7 +373,10 @@ impl Kernel {
         let inbox = &mut self.stream(socket).inbox;
         let length = most.min(inbox.len());
         let bytes = inbox.range(..length).copied().collect();
-        inbox.drain(..if peeks { 0 } else { length });
+        if !peeks {
+            inbox.drain(..length);
+            self.stream(socket).bytes_read += length;
+        }
         self.timeline.iter_mut().filter(|_| !peeks).for_each(|it| it.read(socket, length));
         if self.is_writable(other) && mem::take(&mut self.stream(other).was_full) {
             self.wake(Object::Socket(other), OUT);
@@ -326,26 +390,38 @@ impl Kernel {
         (self.sockets[socket].host, self.sockets[other].host)
     }
 
-    /// Notes that a socket sends a segment. If a partial partition holds the segment back: until when.
-    fn meet_cut(&mut self, socket: usize) -> Option<u64> {
-        let (here, there) = self.hosts(socket);
-        self.links.held_until((here, there), self.now).or_else(|| {
-            let (heals, stream) = (self.cut_until(there, here)?, self.stream(socket));
-            let (previous, other) = (mem::replace(&mut stream.unacknowledged_until, heals), stream.other);
-            // A closed socket answers with a reset, which cannot pass the cut either.
-            (previous > self.now || self.is_closed(other)).then_some(heals)
-        })
-    }
-
+    /// Sends a new `segment`, which does not arrive before `release`.
     fn transmit(&mut self, socket: usize, segment: Segment, release: u64) {
-        let release = release.max(self.meet_cut(socket).unwrap_or(0));
+        let is_reset = matches!(segment, Segment::Reset);
+        // TCP never sends a reset twice.
+        if is_reset && !self.has_old_rules && self.is_cut_from(socket) {
+            return;
+        }
+        let is_stalled = !is_reset && !self.has_old_rules && self.is_stalled(socket);
+        let (link, mut release) = (self.hosts(socket), release);
+        let is_blocked = self.links.held_until(link, self.now).is_some();
+        if self.has_old_rules && !is_blocked {
+            release = release.max(self.old_wait_for_acknowledgement(socket).unwrap_or(0));
+        }
         let (is_late, stream) = (release > self.now, self.stream(socket));
-        stream.held_bytes += segment.length();
-        let (is_held, other) = (is_late || !stream.held.is_empty(), stream.other);
+        stream.pending_bytes += segment.length();
+        let (is_held, other) = (is_stalled || is_blocked || is_late || !stream.held.is_empty(), stream.other);
         if segment.is_recorded() {
             self.record_segment([socket, other], segment.bytes(), Fate::Pending, is_held);
         }
-        if !is_held {
+        if is_stalled {
+            self.queue_for_retransmission(socket, segment);
+        } else {
+            self.hand_to_network(socket, segment, release);
+        }
+    }
+
+    /// The `segment` leaves its sender. The network holds it until `release`, and for as long as the link is held.
+    fn hand_to_network(&mut self, socket: usize, segment: Segment, release: u64) {
+        let link = self.hosts(socket);
+        let release = release.max(self.links.held_until(link, self.now).unwrap_or(0));
+        let is_late = release > self.now;
+        if !is_late && self.stream(socket).held.is_empty() {
             return self.launch_segment(socket, segment);
         }
         self.stream(socket).held.push_back(segment);
@@ -387,12 +463,15 @@ impl Kernel {
 
     pub(super) fn land_segment(&mut self, sender: usize, segment: Segment) {
         let stream = self.stream(sender);
-        stream.held_bytes = stream.held_bytes.saturating_sub(segment.length());
+        stream.pending_bytes = stream.pending_bytes.saturating_sub(segment.length());
         let (other, is_recorded, length) = (stream.other, segment.is_recorded(), segment.length());
-        let expected = self.available(other) + length;
+        let (expected, needs_acknowledgement) = (self.available(other) + length, !matches!(segment, Segment::Reset));
         // The sender may have been disconnected for a new attempt while the segment was on its way.
         if matches!(self.stream(sender).state, State::Connected | State::Done) {
             self.arrive(other, segment);
+            if needs_acknowledgement && !self.has_old_rules {
+                self.acknowledge(sender);
+            }
         }
         let receiver = (self.available(other) == expected).then_some(other);
         self.timeline.iter_mut().filter(|_| is_recorded).for_each(|it| it.land_next(sender, receiver));
@@ -400,7 +479,7 @@ impl Kernel {
 
     fn answer_with_reset(&mut self, socket: usize) {
         let link = self.hosts(socket);
-        if self.links.barrier(link).is_some() {
+        if self.links.barrier(link).is_some() || !self.has_old_rules && self.is_cut_from(socket) {
             self.transmit(socket, Segment::Reset, 0);
         } else {
             self.launch_segment(socket, Segment::Reset);
@@ -469,194 +548,9 @@ impl Kernel {
         stream.is_orphan = true;
         match stream.state {
             State::Listening | State::Connecting => self.disconnect(socket),
-            State::Connected if has_unread || linger[0] != 0 && linger[1] == 0 => {
-                stream.state = State::Done;
-                self.transmit(socket, Segment::Reset, 0);
-            }
+            State::Connected if has_unread || linger[0] != 0 && linger[1] == 0 => self.abort(socket),
             State::Connected => self.send_fin(socket),
             State::Fresh | State::Done => {}
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::net::{Ipv4Addr, SocketAddr};
-
-    const SERVER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 80);
-
-    /// A new socket, whose descriptor is its index.
-    fn socket(kernel: &mut Kernel) -> usize {
-        let socket = kernel.add_socket(Socket::new(0, Ipv4Addr::UNSPECIFIED.into(), true));
-        kernel.open(socket.try_into().unwrap(), Object::Socket(socket));
-        socket
-    }
-
-    fn connect(kernel: &mut Kernel, client: usize) -> Result<(), i32> {
-        kernel.connect(client, Endpoint::destination(0, SERVER), Answer::Usual)
-    }
-
-    fn listener(kernel: &mut Kernel, backlog: i32) -> usize {
-        let listener = socket(kernel);
-        kernel.bind(listener, SERVER).and_then(|()| kernel.listen(listener, backlog)).unwrap();
-        listener
-    }
-
-    /// The client's and the server's end of a connection.
-    fn connection() -> (Kernel, usize, usize) {
-        let mut kernel = Kernel::default();
-        let (listener, client) = (listener(&mut kernel, 1), socket(&mut kernel));
-        assert_eq!(
-            [(); 3].map(|()| connect(&mut kernel, client)),
-            [Err(libc::EINPROGRESS), Ok(()), Err(libc::EISCONN)]
-        );
-        let server = kernel.accept(listener).unwrap();
-        (kernel, client, server)
-    }
-
-    fn read(kernel: &mut Kernel, socket: usize) -> Result<Vec<u8>, i32> {
-        kernel.receive_bytes(socket, usize::MAX, false)
-    }
-
-    #[test]
-    fn bytes_arrive_in_order_and_a_peek_leaves_them() {
-        let (mut kernel, client, server) = connection();
-        assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
-        assert_eq!([b"ab", b"cd"].map(|bytes| kernel.send_bytes(client, bytes, 0)), [Ok(2), Ok(2)]);
-        assert_eq!(kernel.receive_bytes(server, 3, true).unwrap(), b"abc");
-        assert_eq!(kernel.receive_bytes(server, 1, false).unwrap(), b"a");
-        assert_eq!(read(&mut kernel, server).unwrap(), b"bcd");
-    }
-
-    #[test]
-    fn a_port_without_a_listener_refuses() {
-        let mut kernel = Kernel::default();
-        let client = socket(&mut kernel);
-        assert_eq!([(); 2].map(|()| connect(&mut kernel, client)), [Err(libc::EINPROGRESS), Err(libc::ECONNREFUSED)]);
-    }
-
-    #[test]
-    fn a_full_backlog_makes_a_client_retry_and_time_out_after_127_seconds() {
-        let mut kernel = Kernel::default();
-        listener(&mut kernel, 0);
-        let [first, second] = [(); 2].map(|()| socket(&mut kernel));
-        assert_eq!([first, second].map(|client| connect(&mut kernel, client)), [Err(libc::EINPROGRESS); 2]);
-        assert_eq!([first, second].map(|client| connect(&mut kernel, client)), [Ok(()), Err(libc::EALREADY)]);
-        let mut retries = Vec::new();
-        while let Some(due) = kernel.next_due() {
-            retries.push(due / SECOND);
-            kernel.advance(due);
-        }
-        assert_eq!(retries, [1, 3, 7, 15, 31, 63, 127]);
-        assert_eq!(connect(&mut kernel, second), Err(libc::ETIMEDOUT));
-    }
-
-    #[test]
-    fn a_writer_waits_until_the_reader_has_made_room() {
-        let (mut kernel, client, server) = connection();
-        let is_writable = |kernel: &Kernel| kernel.events(Object::Socket(client)) & OUT != 0;
-        assert_eq!(kernel.send_bytes(client, &vec![0; 4 << 20], 0), Ok(SEND_BYTES + RECEIVE_BYTES));
-        assert_eq!(kernel.send_bytes(client, b"x", 0), Err(libc::EAGAIN));
-        kernel.receive_bytes(server, 1, false).unwrap();
-        assert!(!is_writable(&kernel));
-        kernel.receive_bytes(server, 1 << 20, false).unwrap();
-        assert!(is_writable(&kernel));
-    }
-
-    #[test]
-    fn a_shutdown_ends_one_direction_after_its_bytes() {
-        let (mut kernel, client, server) = connection();
-        kernel.send_bytes(client, b"last", 0).unwrap();
-        kernel.shutdown(client, libc::SHUT_WR).unwrap();
-        assert_eq!(kernel.send_bytes(client, b"more", 0), Err(libc::EPIPE));
-        assert_eq!([(); 2].map(|()| read(&mut kernel, server).unwrap()), [&b"last"[..], b""]);
-        kernel.send_bytes(server, b"reply", 0).unwrap();
-        assert_eq!(read(&mut kernel, client).unwrap(), b"reply");
-    }
-
-    #[test]
-    fn a_close_with_unread_bytes_resets_the_connection() {
-        let (mut kernel, client, server) = connection();
-        kernel.send_bytes(server, b"unread", 0).unwrap();
-        kernel.close(client.try_into().unwrap());
-        assert_eq!([(); 2].map(|()| read(&mut kernel, server)), [Err(libc::ECONNRESET), Ok(Vec::new())]);
-    }
-
-    #[test]
-    fn only_the_second_write_to_a_closed_peer_fails() {
-        let (mut kernel, client, server) = connection();
-        kernel.close(client.try_into().unwrap());
-        assert_eq!([(); 2].map(|()| kernel.send_bytes(server, b"x", 0)), [Ok(1), Err(libc::EPIPE)]);
-    }
-
-    /// A connection from host 1 to host 0.
-    fn remote_connection() -> (Kernel, usize, usize) {
-        let (mut kernel, client, server) = connection();
-        kernel.sockets[client].host = 1;
-        (kernel, client, server)
-    }
-
-    #[test]
-    fn a_cut_holds_back_its_direction_and_all_but_one_segment_of_the_other() {
-        let (mut kernel, client, server) = remote_connection();
-        kernel.links.cut(1, 0, 30 * SECOND);
-        for (socket, bytes) in [(client, b"a"), (server, b"x"), (client, b"b"), (server, b"y")] {
-            kernel.send_bytes(socket, bytes, 0).unwrap();
-        }
-        kernel.advance(30 * SECOND - 1);
-        assert_eq!([server, client].map(|socket| read(&mut kernel, socket)), [Err(libc::EAGAIN), Ok(b"x".to_vec())]);
-        kernel.advance(30 * SECOND);
-        kernel.send_bytes(server, b"z", 0).unwrap();
-        assert_eq!([server, client].map(|socket| read(&mut kernel, socket).unwrap()), [b"ab", b"yz"]);
-    }
-
-    #[test]
-    fn neither_a_close_nor_a_reset_passes_a_cut() {
-        let (mut kernel, client, server) = remote_connection();
-        kernel.links.cut(1, 0, 30 * SECOND);
-        kernel.close(client.try_into().unwrap());
-        assert_eq!([(); 2].map(|()| kernel.send_bytes(server, b"x", 0)), [Ok(1); 2]);
-        assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
-        kernel.advance(30 * SECOND);
-        assert_eq!(read(&mut kernel, server), Ok(Vec::new()));
-    }
-
-    #[test]
-    fn bytes_that_a_partition_releases_wait_for_a_later_cut() {
-        let (mut kernel, client, server) = remote_connection();
-        kernel.send_bytes(client, b"held", 30 * SECOND).unwrap();
-        kernel.links.cut(1, 0, 40 * SECOND);
-        kernel.advance(30 * SECOND);
-        assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
-        kernel.advance(40 * SECOND);
-        assert_eq!(read(&mut kernel, server).unwrap(), b"held");
-    }
-
-    #[test]
-    fn a_handshake_waits_until_both_directions_work() {
-        for (from, to) in [(0, 1), (1, 0)] {
-            let mut kernel = Kernel::default();
-            listener(&mut kernel, 1);
-            let client = socket(&mut kernel);
-            kernel.sockets[client].host = 1;
-            kernel.links.cut(from, to, 30 * SECOND);
-            assert_eq!(connect(&mut kernel, client), Err(libc::EINPROGRESS));
-            while let Some(due) = kernel.next_due() {
-                kernel.advance(due);
-            }
-            assert_eq!((kernel.now / SECOND, connect(&mut kernel, client)), (31, Ok(())));
-        }
-    }
-
-    #[test]
-    fn a_partition_holds_back_bytes_and_the_close_behind_them() {
-        let (mut kernel, client, server) = connection();
-        kernel.send_bytes(client, b"held", 30 * SECOND).unwrap();
-        kernel.close(client.try_into().unwrap());
-        kernel.advance(30 * SECOND - 1);
-        assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
-        kernel.advance(30 * SECOND);
-        assert_eq!([(); 2].map(|()| read(&mut kernel, server).unwrap()), [&b"held"[..], b""]);
     }
 }

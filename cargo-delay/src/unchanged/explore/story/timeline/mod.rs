@@ -134,7 +134,7 @@ impl<'a> Story<'a> {
                 "  {:digits$} ms  {}{}",
                 fault.at,
                 fault_name(&fault),
-                sentences::duration(&fault, end)
+                sentences::duration(&fault, self.activities(), end)
             ));
         }
         lines.push("\ntimeline, in virtual time:".to_owned());

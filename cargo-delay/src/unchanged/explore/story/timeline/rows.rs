@@ -57,7 +57,8 @@ impl Row<'_> {
 
 /// Whether the conditions change here.
 pub(super) fn is_turning_point(activity: &Activity) -> bool {
-    activity.is_disruption() || matches!(activity.act, Act::Recovery | Act::Start | Act::Panic | Act::Explore)
+    activity.is_disruption()
+        || matches!(activity.act, Act::Recovery | Act::Start | Act::Panic | Act::Explore | Act::EndFaults)
 }
 
 /// The rows, and for each the rows that it is linked with.
@@ -107,9 +108,9 @@ fn join<'a>(
 fn distances(rows: &[Row<'_>], links: &[Vec<usize>]) -> Vec<usize> {
     let is_origin = |at: &usize| {
         let first = rows[*at].parts[0];
-        // Latency concerns no host in particular.
-        let is_latency = (first.act, first.host, first.peer) == (Act::Outage, 0, 0);
-        is_turning_point(first) && !is_latency
+        // Latency and the rest of an incident's environment concern no host in particular.
+        let is_environment = (first.act, first.host, first.peer) == (Act::Outage, 0, 0);
+        is_turning_point(first) && !is_environment
             || at + 1 == rows.len()
             || (first.act, first.fate) == (Act::Change, Fate::Lost)
     };

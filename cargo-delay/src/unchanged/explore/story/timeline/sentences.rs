@@ -24,6 +24,8 @@ pub(crate) fn fault_name(Injection { disruption, host, amount, groups, .. }: &In
     match disruption {
         Disruption::Drop => format!("a dropped message or connection of {host}"),
         Disruption::NoAnswer => format!("an unanswered connect of {host}"),
+        Disruption::LostWrite => format!("a lost write of {host}"),
+        Disruption::FailedLookup => format!("a failed look-up on {host}"),
         Disruption::Duplicate => format!("a second copy of a datagram of {host}"),
         Disruption::Partition => format!("a partition {near} | {far}"),
         Disruption::Cut => format!("a cut between {near} and {far}"),
@@ -32,15 +34,22 @@ pub(crate) fn fault_name(Injection { disruption, host, amount, groups, .. }: &In
         Disruption::PowerCut => format!("a power cut of {host}"),
         Disruption::Pause => format!("a pause of {host}"),
         Disruption::Latency => format!("a latency of up to {amount} ms"),
+        Disruption::SlowDisks => format!("a disk latency of up to {amount} ms"),
+        Disruption::Unreachable => "a network that reports EHOSTUNREACH".to_owned(),
+        Disruption::SmallBuffers => "a small initial size of socket buffers".to_owned(),
+        Disruption::Skew => format!("a clock skew of {amount} ms on {host}"),
+        Disruption::Drift => format!("a clock drift of {amount} ppm on {host}"),
     }
 }
 
-/// What follows the name of a `fault` in a timeline that goes on until the millisecond `end`.
-pub(super) fn duration(fault: &Injection, end: u64) -> String {
+/// What follows the name of a `fault` in a timeline of these `activities`, which goes on until the millisecond `end`.
+pub(super) fn duration(fault: &Injection, activities: &[Activity], end: u64) -> String {
+    let ends_fault = |it: &Activity| it.act == Act::EndFaults && (fault.at..fault.at + fault.lasts).contains(&it.time);
     match (fault.disruption, fault.lasts) {
         (Disruption::Crash | Disruption::PowerCut, 0) => ", which restarts at once".to_owned(),
         (_, 0) => String::new(),
         (Disruption::Duplicate, lasts) => format!(", {lasts} ms later"),
+        _ if activities.iter().any(ends_fault) => ", until `end_faults`".to_owned(),
         (_, lasts) if fault.at + lasts > end => ", until the end".to_owned(),
         (_, lasts) => format!(", for {lasts} ms"),
     }
@@ -156,6 +165,7 @@ impl<'a> Wording<'a> {
             Act::Timer => "has a call time out".to_owned(),
             Act::Start => format!("{host} starts again"),
             Act::Explore => "the set-up ends".to_owned(),
+            Act::EndFaults => "the test ends all faults".to_owned(),
             Act::Crash | Act::Outage | Act::Recovery => text.clone(),
             Act::Deviation if is_fault() => format!("{host} {text}"),
             Act::Deviation => format!("a task of {host} {text}"),

@@ -1,0 +1,70 @@
+//! Looking up names. No query leaves the process: glibc only gets numbers.
+
+use super::confined;
+use crate::{
+    devices::incident::Call,
+    kernel::address_of,
+    machine::frames,
+    real::address::needs_query,
+    turns::{
+        Sim,
+        incident::{FAILS_LOOKUP, Faults},
+    },
+    wire::{Fault, Rule},
+};
+use libc::{addrinfo, c_char};
+use std::{
+    ffi::{CStr, CString},
+    net::{IpAddr, Ipv4Addr},
+};
+
+impl Sim {
+    /// The address of `name`, or an error of `getaddrinfo`. `is_queried` says that a real look-up would ask a name server.
+    fn look_up(&mut self, name: &str, is_queried: bool) -> Result<IpAddr, i32> {
+        let (has_new_rules, hosts) = (self.scheduler.follows(Rule::Lookups), &mut self.devices.hosts);
+        let relative = name.strip_suffix('.').filter(|_| has_new_rules).unwrap_or(name);
+        let node = hosts.named(name).or_else(|| hosts.named(relative));
+        let mut node = node.filter(|host| has_new_rules || hosts.name(*host) == name);
+        let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
+        let other = local.or(self.outside.access.hosts.get(&name.to_ascii_lowercase()).copied()).or(name.parse().ok());
+        if node.is_none() && other.is_none() && is_queried && has_new_rules && hosts.has_nodes() {
+            node = Some(hosts.reserve(relative));
+            self.devices.outages.apply(self.scheduler, hosts);
+        }
+        // If no node ever gets this name, the search learns that the test wants a host outside it.
+        if node.map_or(other.is_none() && is_queried, |host| self.devices.hosts.is_reserved(host)) {
+            self.outside.refuses(self.scheduler, self.devices, if node.is_some() { relative } else { name });
+        }
+        match node {
+            Some(host) if has_new_rules && self.lookup_fails(host) => Err(libc::EAI_AGAIN),
+            Some(host) => Ok(address_of(host)),
+            None => other.ok_or(libc::EAI_NONAME),
+        }
+    }
+
+    /// Whether the schedule lets the look-up of `host` fail. Tests from before this fault unwrap their look-ups, so only a test that
+    /// has called `limit_outages` gets it.
+    fn lookup_fails(&mut self, host: usize) -> bool {
+        self.scheduler.budgets.outage_limits.is_some()
+            && (Faults::of(self).inject_before(Call::Lookup(host)).is_some()
+                || self.scheduler.budgets.may_deviate_with(Fault::Drop) && {
+                    let site = self.scheduler.user_site(frames::site());
+                    self.scheduler.choose_fault(Fault::Drop, site, &[FAILS_LOOKUP]) > 0
+                })
+    }
+}
+
+wrap! {
+    fn getaddrinfo(sim, name: *const c_char, service: *const c_char, hints: *const addrinfo, found: *mut *mut addrinfo) -> i32 {
+        if name.is_null() {
+            return libc::getaddrinfo(name, service, hints, found);
+        }
+        let name = CStr::from_ptr(name).to_string_lossy();
+        match sim.look_up(&name, needs_query(&name, hints)) {
+            Ok(ip) => libc::getaddrinfo(CString::new(ip.to_string()).unwrap_or_default().as_ptr(), service, hints, found),
+            Err(error) => error,
+        }
+    } else {
+        confined::check_host(name, hints);
+    }
+}
