@@ -6,6 +6,7 @@ use crate::{
     budget::Budget,
     excuse::SetAside,
     fault_counts::FaultCounts,
+    random_incidents,
     risk::Risk,
     search::Searched,
     strategies::Coverage,
@@ -27,6 +28,8 @@ pub const SEQUENTIAL: &str = "sequential";
 const SLEEPS_TOO_LONG: &str =
     "it sleeps for too long to be run in real time, which is the time of its server or child process";
 
+const NO_CLOCK_IS_WRONG: &str =
+    "`skew` and `drift` applied nowhere: they need a `Node`, and a test without real servers or child processes";
 const NOTHING_CAN_CRASH: &str =
     "nothing in it can crash; run its storage code in `delay_testkit::crash_test`, or on a `Node`";
 
@@ -157,6 +160,9 @@ impl Statement {
         let allows_crash = survey.requested.faults.iter().any(|&(fault, most)| fault == Fault::Crash && most > 0);
         if allows_crash && !survey.first.has(Fact::MayCrash) {
             self.doubts.push(NOTHING_CAN_CRASH.to_owned());
+        }
+        if survey.first.has(Fact::AllowsWrongClocks) && !random_incidents::applies(&survey.first) {
+            self.doubts.push(NO_CLOCK_IS_WRONG.to_owned());
         }
         let option = budget.limiting_option();
         let denies_lateness = Risk::LATE.into_iter().any(|risk| survey.is_denied(risk));

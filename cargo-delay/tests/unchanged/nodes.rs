@@ -221,6 +221,11 @@ async fn a_name_that_no_node_gets() {
     on_node("a", || async { _ = ping("database:5432").await }).await;
 }
 
+#[tokio::test]
+async fn a_clock_that_no_node_gets() {
+    skew(SECOND);
+}
+
 /// Each of these tests has a finding.
 mod wrong {
     use super::*;
@@ -250,6 +255,17 @@ mod wrong {
         faults(Fault::Drop, 1);
         _ = ping("a:80").await;
         assert!(on_node("store", timed_sync).await.0 < MILLISECOND, "the sync takes time");
+    }
+
+    #[tokio::test]
+    async fn second_round_of_faults() {
+        start_echo("a", "0.0.0.0:80");
+        faults(Fault::Pause, 1);
+        limit_outages(1000 * SECOND, Duration::ZERO);
+        _ = ping("a:80").await;
+        end_faults();
+        faults(Fault::Pause, 1);
+        ping("a:80").await.expect("the second round strikes");
     }
 
     #[tokio::test]

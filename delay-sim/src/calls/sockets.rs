@@ -265,7 +265,8 @@ wrap! {
         let result = if level == libc::SOL_UDP { fail(libc::ENOPROTOOPT) } else { setsockopt::real(fd, level, name, value, size) };
         if result == 0 && !value.is_null() {
             let value = slice::from_raw_parts(value.cast(), size as usize).to_vec();
-            sim.scheduler.kernel_now().set_option(socket, (level, name), value);
+            let (now, kernel) = (sim.scheduler.clock.now(), &mut sim.scheduler.kernel);
+            kernel.set_option(socket, (level, name), value, now);
         }
         result
     }

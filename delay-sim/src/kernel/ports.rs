@@ -113,6 +113,7 @@ impl Kernel {
         if self.shares_ports && me.host == 0 && host != 0 && is_server {
             (me.host, me.is_inherited) = (host, true);
             self.note_owner(socket);
+            self.move_backlog(socket);
         }
     }
 

@@ -77,6 +77,9 @@ fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     if scheduler.budgets.states_environment() && devices.hosts.has_nodes() {
         scheduler.facts.learn(Fact::StatesEnvironment, "");
     }
+    if scheduler.budgets.allows_wrong_clocks() {
+        scheduler.facts.learn(Fact::AllowsWrongClocks, "");
+    }
     if scheduler.deadlines().next().is_some() {
         scheduler.facts.learn(Fact::HasTimer, "");
     }

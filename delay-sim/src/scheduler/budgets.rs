@@ -43,7 +43,11 @@ impl Budgets {
 
     /// Whether the test has asked for latency or for wrong clocks, which need no fault.
     pub(crate) fn states_environment(&self) -> bool {
-        self.outage_limits.is_some() || self.skew > 0 || self.drift > 0
+        self.outage_limits.is_some() || self.allows_wrong_clocks()
+    }
+
+    pub(crate) fn allows_wrong_clocks(&self) -> bool {
+        self.skew > 0 || self.drift > 0
     }
 
     /// Whether a deviation may inject `fault`.

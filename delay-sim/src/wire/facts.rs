@@ -36,6 +36,8 @@ named! {
         UsesNetwork = "uses-network",
         /// A test with a `Node` has called `limit_outages`, `skew` or `drift`. So it gets incidents even without any fault.
         StatesEnvironment = "states-environment",
+        /// The test has called `skew` or `drift`.
+        AllowsWrongClocks = "allows-wrong-clocks",
         /// With each [`AllowedFault`] and a tab after it.
         AllowedFaults = "allowed-faults",
         /// With the [`Incident`](super::Incident) that took place.

@@ -22,14 +22,15 @@ fn broken_links_are_those_of_linux() {
 #[test]
 fn nodes_get_the_environment_that_their_test_states() {
     explore("100", "nodes::right also_runs_plainly --without risks").ends_with(0).says(&["9 passed"]);
-    explore("1", "a_name_that_no_node_gets").says(&["OPEN", "`--server database"]);
+    explore("1", "that_no_node_gets").says(&["2 inconclusive", "`--server database`", "`drift` applied nowhere"]);
     explore("200", "nodes::wrong --without slow-tasks,cancellation").ends_with(100).says(&[
         "a lost write of the test",
         "a network that reports EHOSTUNREACH",
         "a disk latency of up to 1 ms",
         "the store does not open",
         "invariant one leader does not hold after leads/b = true",
-        "2 with a risk, 3 failed",
+        "the second round strikes",
+        "2 with a risk, 4 failed",
     ]);
 }
 

@@ -42,6 +42,8 @@ pub(crate) struct Injector {
     injected: Vec<Injection>,
     /// The indices of the injected faults whose outages have not ended.
     lasting: Vec<usize>,
+    /// The test has called `end_faults`, so no latency begins any more.
+    has_ended_faults: bool,
     calls: Calls,
     sampler: Option<Sampler>,
     pub(crate) measurement: Option<Measurement>,
@@ -64,6 +66,7 @@ impl Injector {
             drawn_clocks: BTreeSet::new(),
             injected: Vec::new(),
             lasting: Vec::new(),
+            has_ended_faults: false,
             calls: Calls::default(),
             sampler: if let Some(Draw::Sample(sample)) = draw { Some(Sampler::new(*sample, *seed)) } else { None },
             measurement: (*draw == Some(Draw::Measure)).then(Measurement::default),
@@ -75,12 +78,11 @@ impl Injector {
         self.sampler.iter_mut().for_each(|sampler| sampler.sample.scale.skips_set_up = false);
     }
 
-    /// The test has called `end_faults`. Faults that were drawn already no longer come.
+    /// The test calls `end_faults`, which ends the outages that are in force.
     pub(crate) fn end_faults(&mut self, scheduler: &mut Scheduler) {
-        self.pending.clear();
+        self.has_ended_faults = true;
         self.lasting.clear();
-        self.sampler.iter_mut().for_each(Sampler::skip_environment);
-        scheduler.alarm = None;
+        self.set_alarm(scheduler);
     }
 
     /// The test has added a node, or asked for wrong clocks. Returns the wrong clocks that are due now.
@@ -160,6 +162,7 @@ impl Injector {
         mut injection: Injection,
     ) -> Option<Strike> {
         match scheduler.budgets.outage_limits {
+            _ if injection.disruption.is_slowness() && self.has_ended_faults => return None,
             Some(limits) if injection.disruption.is_slowness() => {
                 injection.amount = limits.latency.min(injection.amount.into()) as u32;
             }

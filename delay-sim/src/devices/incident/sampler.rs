@@ -65,11 +65,6 @@ impl Sampler {
         }
     }
 
-    /// If the environment of the network and the disks has not begun yet, it never does.
-    pub(super) fn skip_environment(&mut self) {
-        self.has_drawn_environment = true;
-    }
-
     /// Whether a node gets a wrong clock. As in the model, a clock is either right or as wrong as the test allows.
     pub(super) fn draws_wrong_clock(&mut self) -> bool {
         self.sample.has_environment && self.environment.below(2) == 0

@@ -202,6 +202,9 @@ impl Kernel {
     /// Sends the SYN of `socket`, after so many `tries` that have had no answer.
     pub(super) fn ask(&mut self, socket: usize, tries: usize) {
         let (Some(to), answer) = (self.sockets[socket].peer, self.stream(socket).answer) else { return };
+        // Another host may have taken over the port since the last try.
+        let to = self.with_owner(true, to);
+        self.sockets[socket].peer = Some(to);
         let from = self.sockets[socket].source(to);
         let is_cut = self.cut_until(from.host, to.host).or(self.cut_until(to.host, from.host)).is_some();
         let answer = if is_cut { Answer::Silence } else { answer };
@@ -237,6 +240,16 @@ impl Kernel {
         (stream.state, stream.other, stream.last_heard) = (State::Connected, other, last_heard);
         self.wake(Object::Socket(socket), ANY);
         self.wake(Object::Socket(listener), IN);
+    }
+
+    /// Moves the connections that wait for `listener` to accept them to the host of that listener.
+    pub(super) fn move_backlog(&mut self, listener: usize) {
+        let host = self.sockets[listener].host;
+        for waiting in self.sockets[listener].stream.as_ref().map(|stream| stream.queue.clone()).unwrap_or_default() {
+            let client = self.stream(waiting).other;
+            self.sockets[waiting].host = host;
+            self.sockets[client].peer = self.sockets[client].peer.map(|peer| Endpoint { host, ..peer });
+        }
     }
 
     /// From now on the network answers the SYNs that a fault has silenced.
@@ -290,6 +303,11 @@ impl Kernel {
                 if self.has_old_rules {
                     self.old_notice_power_cut(other);
                 }
+            } else if self.sockets[socket].host == host
+                && self.sockets[socket].is_inherited
+                && self.sockets[socket].is_listening()
+            {
+                mem::take(&mut self.stream(socket).queue).into_iter().for_each(|waiting| self.unbind(waiting));
             }
         }
     }

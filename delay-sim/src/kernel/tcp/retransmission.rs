@@ -268,13 +268,14 @@ impl Kernel {
         }
     }
 
-    /// The program sets an option of `socket`.
-    pub(crate) fn set_option(&mut self, socket: usize, option: (i32, i32), value: Vec<u8>) {
+    /// The program sets an option of `socket` at the time `now`. Turning keepalive on starts its idle time anew.
+    pub(crate) fn set_option(&mut self, socket: usize, option: (i32, i32), value: Vec<u8>, now: u64) {
         self.sockets[socket].options.insert(option, value);
         let is_keepalive =
             matches!(option, (libc::SOL_SOCKET, libc::SO_KEEPALIVE) | (libc::IPPROTO_TCP, libc::TCP_KEEPIDLE));
-        if is_keepalive && self.sockets[socket].is(State::Connected) {
-            self.stream(socket).last_heard = self.now;
+        if is_keepalive && !self.has_old_rules && self.sockets[socket].is(State::Connected) {
+            self.advance(now);
+            self.stream(socket).last_heard = now;
             self.restart_keepalive(socket);
         }
     }

@@ -134,7 +134,8 @@ fn cut_both_ways(kernel: &mut Kernel, heals: u64) {
 }
 
 fn set(kernel: &mut Kernel, socket: usize, level: i32, name: i32, values: &[i32]) {
-    kernel.set_option(socket, (level, name), values.iter().flat_map(|value| value.to_ne_bytes()).collect());
+    let bytes = values.iter().flat_map(|value| value.to_ne_bytes()).collect();
+    kernel.set_option(socket, (level, name), bytes, kernel.now);
 }
 
 /// The first probe comes after 10 s of silence, and two more follow at intervals of 2 s.
@@ -329,6 +330,23 @@ fn shared_ports_lead_to_the_host_that_has_bound_them_last() {
     kernel.inherit(listener, 2);
     kernel.kill(2);
     assert!(owner(&kernel) == 2 && kernel.has_listener(Endpoint::destination(3, SERVER)));
+}
+
+#[test]
+fn a_node_inherits_a_listener_with_its_connections_and_loses_those_in_a_power_cut() {
+    let mut kernel = Kernel { shares_ports: true, ..Kernel::default() };
+    let (listener, [early, slow]) = (listener(&mut kernel, 2), [(); 2].map(|()| socket(&mut kernel)));
+    kernel.links.latencies.insert((1, 0), SECOND);
+    kernel.sockets[slow].host = 1;
+    assert_eq!([early, slow].map(|client| connect(&mut kernel, client)), [Err(libc::EINPROGRESS); 2]);
+    kernel.inherit(listener, 2);
+    run_timers(&mut kernel);
+    assert_eq!(
+        [early, slow].map(|client| (kernel.hosts(client).1, kernel.sockets[client].peer.unwrap().host)),
+        [(2, 2); 2]
+    );
+    kernel.cut_power(2);
+    assert_eq!(kernel.accept(listener), Err(libc::EAGAIN));
 }
 
 #[test]
