@@ -47,7 +47,8 @@ pub fn faults(fault: Fault, most: u32) {
 ///
 /// From here on, no partition, downtime or pause lasts longer than `longest`. No packet between two hosts, and no write or sync
 /// of a node's file, takes longer than `latency`. Both count in whole milliseconds. A failure within these limits is a `FAIL`.
-/// Without this call, the search picks the limits, and a failure that needs an outage or latency is only the risk `outages`.
+/// Without this call, the search picks the limits. A failure that needs latency, downtime, a pause or more than one link's cut of
+/// 30 seconds is then reported as a `RISK` of the kind `outages`, which does not fail the run.
 ///
 /// The latency applies without any fault. Outages also need [`faults`]. TCP backs off during an outage, so an open connection
 /// can stay silent for about twice as long as the outage, and for at least 200 ms.

@@ -1,4 +1,4 @@
-//! Invariants over the states of several nodes or tasks, under the names that a `#[delay_test]` uses.
+//! Invariants over the states of several nodes or tasks. The functions have the same names as those for a `#[delay_test]`.
 
 use crate::is_explored;
 use std::{

@@ -19,7 +19,7 @@ use tokio::delay::{Node, is_explored};
 
 const ANSWERS: &str = "links.txt";
 
-/// A real run counts only if no sleep beside it has ended this much too late.
+/// A run on the real kernel is repeated if a busy machine has delayed one of its threads by this much.
 const LAG_MAX: Duration = Duration::from_millis(60);
 
 /// Linux's timers fire up to an eighth late, and its first RTO depends on the kernel's tick.
@@ -322,7 +322,7 @@ fn run(name: &str, program: fn(&mut Link)) -> Vec<(String, f64)> {
     link.results
 }
 
-/// Repeats the program until the machine has kept time during a whole run. For a `slow` program, a lag does not matter.
+/// Repeats the program until the machine never stalls for [`LAG_MAX`] during a run. If the program `is_slow`, its first run counts.
 fn run_on_linux(name: &'static str, program: fn(&mut Link), is_slow: bool) -> String {
     loop {
         let running = thread::spawn(move || {

@@ -1,4 +1,4 @@
-//! What belongs to a node, the environment that incidents give it, and the controls for a whole cluster.
+//! Tests which resources a node owns, the random conditions of incidents, and cluster-wide calls such as `end_faults`.
 
 use std::{
     env, fs,

@@ -97,16 +97,22 @@ impl Timeline {
 }
 
 impl Kernel {
-    /// Records that `socket` sends `bytes` to the socket `other`. No bytes stand for a close.
-    pub(super) fn record_segment(&mut self, [socket, other]: [usize; 2], bytes: &[u8], fate: Fate, is_held: bool) {
-        let (Some(timeline), Some(peer)) = (&mut self.timeline, self.sockets[socket].peer) else { return };
+    /// Records that `socket` sends `bytes` to the socket `other`. No bytes stand for a close. Returns the entry of the timeline.
+    pub(super) fn record_segment(
+        &mut self,
+        [socket, other]: [usize; 2],
+        bytes: &[u8],
+        fate: Fate,
+    ) -> Option<&mut Activity> {
+        let (timeline, peer) = (self.timeline.as_mut()?, self.sockets[socket].peer?);
         let index = timeline.send((self.sockets[socket].host, peer.host), peer.address.port(), bytes, fate);
         let sent = &mut timeline.activities[index];
-        (sent.connection, sent.is_held) = (1 + socket.min(other), is_held);
+        sent.connection = 1 + socket.min(other);
         if bytes.is_empty() {
             (sent.act, sent.site) = (Act::Close, Site::default());
         }
         timeline.travelling.entry(socket).or_default().extend((fate == Fate::Pending).then_some(index));
+        Some(sent)
     }
 
     /// Records an `error` of a connection. `EINPROGRESS` stands for a connect without an answer.

@@ -87,8 +87,8 @@ pub enum Rule {
     /// The closure of `Node::start`, and any task on a node's runtime, runs on that node. Before, the closure ran on the test's
     /// host, and a task ran on the host that had spawned it.
     WholeNodes,
-    /// The look-up of a node ignores case, succeeds before that node starts, and can fail as a fault. Before, it took no step,
-    /// and found only a started node with exactly that name.
+    /// The look-up of a node ignores case, finds a node that has not started yet, and can fail as a fault. In older traces it
+    /// never fails, and finds only a started node with exactly that name.
     Lookups,
 }
 

@@ -208,7 +208,7 @@ mod tests {
             ("tokio rr real-sleeps revision=4", 4, None),
             ("tokio rr race-requests revision=4 race=0/1/1|2/", 4, None),
             ("tokio rr revision=5 incident=crash,host:a,at:3;", 5, None),
-            ("tokio rr revision=6 incident=slow-disk,host:a,call:1,for:9,amount:2;", 6, None),
+            ("tokio rr revision=6 incident=slow-disks,host:a,call:1,for:9,amount:2;", 6, None),
         ] {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));

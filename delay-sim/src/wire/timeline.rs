@@ -71,6 +71,8 @@ record! {
         fate: Fate,
         /// A partition or the test has held the message back.
         is_held: bool,
+        /// The message is held back because TCP has to retransmit it, or an earlier one.
+        needs_retransmission: bool,
         arrival: u64,
         /// The index of the send that is received. For a panic, the position of its message in the output.
         source: usize,

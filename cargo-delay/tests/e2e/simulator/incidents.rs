@@ -33,7 +33,7 @@ fn check_the_report_of_a_script(project: &Project) {
         "panic in store/task 2: the entry is gone",
         "store writes `head` at offset 0 to `log` and syncs src/incidents.rs:#",
         "-- store is cut off from all other nodes, at src/incidents.rs:#",
-        "writer sends `entry` to store (held until # ms) src/incidents.rs:#",
+        "writer sends `entry` to store (retransmitted, arrives at # ms) src/incidents.rs:#",
         "sends `beat` to store (lost); # more times until # ms",
         "-- store rejoins",
         "store reads `entry`, which writer sent at # ms",

@@ -317,7 +317,7 @@ impl Kernel {
         let (other, length) = (self.other_end(socket)?, bytes.len().min(self.room(socket).0));
         let is_accepted = length > 0 && !self.sockets[socket].is_write_shut;
         if is_accepted {
-            self.record_segment([socket, other], &bytes[..length], Fate::Lost, false);
+            self.record_segment([socket, other], &bytes[..length], Fate::Lost);
         }
         self.reset(socket);
         is_accepted.then_some(length)
@@ -352,7 +352,7 @@ impl Kernel {
     pub(crate) fn send_bytes(&mut self, socket: usize, bytes: &[u8], release: u64) -> Result<usize, i32> {
         let &mut Stream { state, other, .. } = self.stream(socket);
         if state == State::Done && !bytes.is_empty() {
-            self.record_segment([socket, other], bytes, Fate::Unsent, false);
+            self.record_segment([socket, other], bytes, Fate::Unsent);
         }
         self.sockets[socket].take_error()?;
         match state {
@@ -424,8 +424,10 @@ impl Kernel {
         let (is_late, stream) = (release > self.now, self.stream(socket));
         stream.pending_bytes += segment.length();
         let (is_held, other) = (is_stalled || is_blocked || is_late || !stream.held.is_empty(), stream.other);
-        if segment.is_recorded() {
-            self.record_segment([socket, other], segment.bytes(), Fate::Pending, is_held);
+        if segment.is_recorded()
+            && let Some(sent) = self.record_segment([socket, other], segment.bytes(), Fate::Pending)
+        {
+            (sent.is_held, sent.needs_retransmission) = (is_held, is_stalled);
         }
         if is_stalled {
             self.queue_for_retransmission(socket, segment);

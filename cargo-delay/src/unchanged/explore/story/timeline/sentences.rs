@@ -112,7 +112,12 @@ impl<'a> Wording<'a> {
         let describe = |group: Vec<&Activity>| {
             let (first, last) = (group[0], group.iter().map(|it| it.arrival).max().unwrap_or(0));
             let fate = match (first.fate, first.is_held) {
-                (Fate::Arrived, true) => format!(" (held until {last} ms)"),
+                (Fate::Arrived, _) if first.needs_retransmission && last > first.time => {
+                    format!(" (retransmitted, arrives at {last} ms)")
+                }
+                (Fate::Pending, _) if first.needs_retransmission => " (waits for a retransmission)".to_owned(),
+                (Fate::Lost, _) if first.needs_retransmission => " (lost with its connection)".to_owned(),
+                (Fate::Arrived, true) if last > first.time => format!(" (held until {last} ms)"),
                 (Fate::Arrived, _) if last == first.time => String::new(),
                 (Fate::Arrived, _) if group.iter().any(|it| it.arrival < last) => format!(" (arrives by {last} ms)"),
                 (Fate::Arrived, _) => format!(" (arrives at {last} ms)"),
