@@ -110,7 +110,7 @@ async fn scripted() {
     store.isolate();
     sleep(20 * TICK).await;
     store.rejoin();
-    sleep(2 * TICK).await;
+    sleep(4 * TICK).await;
     store.restart();
     sleep(TICK).await;
 }

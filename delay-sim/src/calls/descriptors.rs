@@ -8,7 +8,10 @@ use crate::{
         real_time::{nanoseconds, to_timespec},
     },
     real::descriptor,
-    scheduler::Scheduler,
+    scheduler::{
+        Scheduler,
+        node_clock::{NodeClock, deadline_after},
+    },
     turns::Sim,
     wire::Rule,
 };
@@ -65,7 +68,7 @@ impl Descriptor<'_> {
 }
 
 fn timer_setting(scheduler: &mut Scheduler, timer: usize) -> itimerspec {
-    let clock = scheduler.node_clock();
+    let clock = NodeClock::of(scheduler);
     let [it_value, it_interval] = scheduler.kernel_now().timer_setting(timer).map(|it| to_timespec(clock.measured(it)));
     itimerspec { it_interval, it_value }
 }
@@ -132,10 +135,10 @@ wrap! {
         }
         let deadline = match nanoseconds(&new.it_value) {
             0 => None,
-            time if flags & libc::TFD_TIMER_ABSTIME == 0 => Some(sim.scheduler.deadline_after(time)),
-            _ => Some(sim.epochs.deadline(sim.scheduler.node_clock(), sim.scheduler.kernel.clock_of(timer), &new.it_value)),
+            time if flags & libc::TFD_TIMER_ABSTIME == 0 => Some(deadline_after(sim.scheduler, time)),
+            _ => Some(sim.epochs.deadline(NodeClock::of(sim.scheduler), sim.scheduler.kernel.clock_of(timer), &new.it_value)),
         };
-        let interval = sim.scheduler.node_clock().virtual_duration(nanoseconds(&new.it_interval));
+        let interval = NodeClock::of(sim.scheduler).virtual_duration(nanoseconds(&new.it_interval));
         if let Some(old) = old.as_mut() { *old = timer_setting(sim.scheduler, timer); }
         sim.scheduler.kernel_now().set_timer(timer, deadline, interval);
         sim.delivered(0)

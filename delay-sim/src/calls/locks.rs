@@ -6,7 +6,10 @@ use crate::{
         errno::{errno, fail},
         real_time::nanoseconds,
     },
-    scheduler::Wait,
+    scheduler::{
+        Wait,
+        node_clock::{NodeClock, deadline_after},
+    },
     turns::Sim,
 };
 use libc::{c_long, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, sem_t, timespec};
@@ -28,9 +31,9 @@ impl Word<'_> {
             if operation & libc::FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { libc::CLOCK_REALTIME };
         let deadline = match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => return sim.wake(self.address, value as usize) as c_long,
-            libc::FUTEX_WAIT => time.as_ref().map(|time| sim.scheduler.deadline_after(nanoseconds(time))),
+            libc::FUTEX_WAIT => time.as_ref().map(|time| deadline_after(sim.scheduler, nanoseconds(time))),
             libc::FUTEX_WAIT_BITSET => {
-                time.as_ref().map(|time| sim.epochs.deadline(sim.scheduler.node_clock(), clock, time))
+                time.as_ref().map(|time| sim.epochs.deadline(NodeClock::of(sim.scheduler), clock, time))
             }
             _ => sim.refuse("`futex` for more than `FUTEX_WAIT` and `FUTEX_WAKE`"),
         };
@@ -81,7 +84,7 @@ impl Word<'_> {
         self.sim.access(self.address);
         self.sim.released(mutex.addr(), libc::pthread_mutex_unlock(mutex));
         let deadline =
-            time.as_ref().map(|time| self.sim.epochs.deadline_on_either_clock(self.sim.scheduler.node_clock(), time));
+            time.as_ref().map(|time| self.sim.epochs.deadline_on_either_clock(NodeClock::of(self.sim.scheduler), time));
         let is_signalled = self.wait(deadline);
         Word { sim: self.sim, address: mutex.expose_provenance() }.lock_mutex();
         if is_signalled { 0 } else { libc::ETIMEDOUT }

@@ -18,22 +18,32 @@ use std::{
     net::{IpAddr, Ipv4Addr},
 };
 
-impl Sim {
+/// The name server of the simulated network.
+struct Resolver<'a> {
+    sim: &'a mut Sim,
+}
+
+impl Resolver<'_> {
     /// The address of `name`, or an error of `getaddrinfo`. `is_queried` says that a real look-up would ask a name server.
     fn look_up(&mut self, name: &str, is_queried: bool) -> Result<IpAddr, i32> {
-        let (has_new_rules, hosts) = (self.scheduler.follows(Rule::Lookups), &mut self.devices.hosts);
+        let (has_new_rules, hosts) = (self.sim.scheduler.follows(Rule::Lookups), &mut self.sim.devices.hosts);
         let relative = name.strip_suffix('.').filter(|_| has_new_rules).unwrap_or(name);
         let node = hosts.named(name).or_else(|| hosts.named(relative));
         let mut node = node.filter(|host| has_new_rules || hosts.name(*host) == name);
         let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
-        let other = local.or(self.outside.access.hosts.get(&name.to_ascii_lowercase()).copied()).or(name.parse().ok());
+        let other =
+            local.or(self.sim.outside.access.hosts.get(&name.to_ascii_lowercase()).copied()).or(name.parse().ok());
         if node.is_none() && other.is_none() && is_queried && has_new_rules && hosts.has_nodes() {
             node = Some(hosts.reserve(relative));
-            self.devices.outages.apply(self.scheduler, hosts);
+            self.sim.devices.outages.apply(self.sim.scheduler, hosts);
         }
         // If no node ever gets this name, the search learns that the test wants a host outside it.
-        if node.map_or(other.is_none() && is_queried, |host| self.devices.hosts.is_reserved(host)) {
-            self.outside.refuses(self.scheduler, self.devices, if node.is_some() { relative } else { name });
+        if node.map_or(other.is_none() && is_queried, |host| self.sim.devices.hosts.is_reserved(host)) {
+            self.sim.outside.refuses(
+                self.sim.scheduler,
+                self.sim.devices,
+                if node.is_some() { relative } else { name },
+            );
         }
         match node {
             Some(host) if has_new_rules && self.lookup_fails(host) => Err(libc::EAI_AGAIN),
@@ -45,11 +55,11 @@ impl Sim {
     /// Whether the schedule lets the look-up of `host` fail. Tests from before this fault unwrap their look-ups, so only a test that
     /// has called `limit_outages` gets it.
     fn lookup_fails(&mut self, host: usize) -> bool {
-        self.scheduler.budgets.outage_limits.is_some()
-            && (Faults::of(self).inject_before(Call::Lookup(host)).is_some()
-                || self.scheduler.budgets.may_deviate_with(Fault::Drop) && {
-                    let site = self.scheduler.user_site(frames::site());
-                    self.scheduler.choose_fault(Fault::Drop, site, &[FAILS_LOOKUP]) > 0
+        self.sim.scheduler.budgets.outage_limits.is_some()
+            && (Faults::of(self.sim).inject_before(Call::Lookup(host)).is_some()
+                || self.sim.scheduler.budgets.may_deviate_with(Fault::Drop) && {
+                    let site = self.sim.scheduler.user_site(frames::site());
+                    self.sim.scheduler.choose_fault(Fault::Drop, site, &[FAILS_LOOKUP]) > 0
                 })
     }
 }
@@ -60,7 +70,7 @@ wrap! {
             return libc::getaddrinfo(name, service, hints, found);
         }
         let name = CStr::from_ptr(name).to_string_lossy();
-        match sim.look_up(&name, needs_query(&name, hints)) {
+        match (Resolver { sim }).look_up(&name, needs_query(&name, hints)) {
             Ok(ip) => libc::getaddrinfo(CString::new(ip.to_string()).unwrap_or_default().as_ptr(), service, hints, found),
             Err(error) => error,
         }

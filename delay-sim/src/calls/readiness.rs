@@ -6,7 +6,10 @@ use crate::{
     kernel::Object,
     machine::{errno::fail, real_time::nanoseconds},
     real::descriptor::{events_of, is_blocking, is_ready, timeout},
-    scheduler::Wait,
+    scheduler::{
+        Wait,
+        node_clock::{NodeClock, deadline_after},
+    },
     turns::Sim,
     wire::{MILLISECOND, SOCKETS},
 };
@@ -44,7 +47,7 @@ impl Descriptor<'_> {
             } else {
                 Wait::Io(vec![(fd, events)])
             };
-            let time = timeout(fd, events).map(|time| self.sim.scheduler.node_clock().virtual_duration(time));
+            let time = timeout(fd, events).map(|time| NodeClock::of(self.sim.scheduler).virtual_duration(time));
             if !self.sim.block(wait, time.map(|time| began.saturating_add(time))) {
                 return Err(libc::EAGAIN);
             }
@@ -89,7 +92,7 @@ impl Sim {
     /// Returns whether one of `fds` became ready within the time.
     fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
         self.touch(SOCKETS, Use::Read);
-        let deadline = time.map(|time| self.scheduler.deadline_after(time));
+        let deadline = time.map(|time| deadline_after(self.scheduler, time));
         // A program that polls in a loop may never let all processes wait.
         if time == Some(0) {
             self.outside.quiet_epolls.clear();

@@ -8,6 +8,7 @@
 use crate::{
     machine::{frames, real_time::to_timespec},
     real::epochs::is_date,
+    scheduler::node_clock::NodeClock,
     turns::Sim,
     wire::{Fact, Kind, MILLISECOND, Pace},
 };
@@ -54,7 +55,7 @@ impl Sim {
         // Until the test has a connection, its sleeps take no real time.
         let pace = if self.outside.links.is_empty() { Pace::Virtual } else { self.scheduler.limits.pace };
         self.epochs.follow_real_date(clock, now, pace);
-        let time = self.epochs.shown(self.scheduler.node_clock(), clock, now);
+        let time = self.epochs.shown(NodeClock::of(self.scheduler), clock, now);
         to_timespec(if is_date(clock) { self.devices.race.shown_date(time) } else { time })
     }
 }

@@ -8,7 +8,10 @@ use crate::{
         gates::{self, Gate},
         real_time::nanoseconds,
     },
-    scheduler::Wait,
+    scheduler::{
+        Wait,
+        node_clock::{NodeClock, deadline_after},
+    },
     turns::Sim,
     wire::{Kind, Site},
 };
@@ -105,27 +108,27 @@ wrap! {
     }
 
     fn nanosleep(sim, time: *const timespec, left: *mut timespec) -> i32 {
-        let deadline = sim.scheduler.deadline_after(nanoseconds(&*time));
+        let deadline = deadline_after(sim.scheduler, nanoseconds(&*time));
         sim.sleep(deadline)
     }
 
     fn clock_nanosleep(sim, clock: i32, flags: i32, time: *const timespec, left: *mut timespec) -> i32 {
         let is_absolute = flags & libc::TIMER_ABSTIME != 0;
         let deadline = if is_absolute {
-            sim.epochs.deadline(sim.scheduler.node_clock(), clock, &*time)
+            sim.epochs.deadline(NodeClock::of(sim.scheduler), clock, &*time)
         } else {
-            sim.scheduler.deadline_after(nanoseconds(&*time))
+            deadline_after(sim.scheduler, nanoseconds(&*time))
         };
         sim.sleep(deadline)
     }
 
     fn usleep(sim, microseconds: u32) -> i32 {
-        let deadline = sim.scheduler.deadline_after(u64::from(microseconds) * 1000);
+        let deadline = deadline_after(sim.scheduler, u64::from(microseconds) * 1000);
         sim.sleep(deadline)
     }
 
     fn sleep(sim, seconds: u32) -> u32 {
-        let deadline = sim.scheduler.deadline_after(u64::from(seconds) * 1_000_000_000);
+        let deadline = deadline_after(sim.scheduler, u64::from(seconds) * 1_000_000_000);
         sim.sleep(deadline) as u32
     }
 

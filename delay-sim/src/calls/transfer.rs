@@ -16,6 +16,7 @@ use crate::{
         address,
         descriptor::{is_blocking, is_ready, is_stream},
     },
+    scheduler::node_clock::NodeClock,
     turns::{
         Sim,
         incident::{Faults, LOSES_WRITE},
@@ -173,7 +174,7 @@ impl Transfer<'_> {
         let (socket, copied) = (&self.sim.scheduler.kernel.sockets[socket], buffers::scatter(&datagram.bytes, message));
         address::write(socket.shown(datagram.from), message.msg_name.cast(), &raw mut message.msg_namelen);
         message.msg_flags = if copied < datagram.bytes.len() { libc::MSG_TRUNC } else { 0 };
-        let date = self.sim.epochs.shown(self.sim.scheduler.node_clock(), libc::CLOCK_REALTIME, datagram.time);
+        let date = self.sim.epochs.shown(NodeClock::of(self.sim.scheduler), libc::CLOCK_REALTIME, datagram.time);
         Arrival { socket, datagram: &datagram, date }.write_ancillary(message);
         Ok(if flags & libc::MSG_TRUNC == 0 { copied } else { datagram.bytes.len() } as isize)
     }

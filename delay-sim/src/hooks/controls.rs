@@ -49,7 +49,7 @@ impl Sim {
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
             (Control::Undecided, _) => self.end(Fact::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
-            (Control::AddNode, _) => return self.add_node(text),
+            (Control::AddNode, _) => return add_node(self, text),
             (Control::RunsClosuresOnNodes, _) => return self.scheduler.follows(Rule::WholeNodes),
             (Control::ShareLoopback, _) => {
                 self.scheduler.kernel.shares_ports |= !self.devices.hosts.has_nodes();
@@ -78,7 +78,7 @@ impl Sim {
                 Faults::of(self).set_clocks();
             }
             (Control::EndFaults, _) => Faults::of(self).end_all(),
-            (Control::Crash, Some(host)) => self.restart_node(host, text),
+            (Control::Crash, Some(host)) => restart_node(self, host, text),
             (
                 Control::EnterNode
                 | Control::AwaitCrash
@@ -90,25 +90,25 @@ impl Sim {
         }
         true
     }
+}
 
-    fn restart_node(&mut self, host: usize, name: &str) {
-        if self.devices.outages.is_down(host) {
-            self.devices.outages.end(self.scheduler, &self.devices.hosts, frames::site(), |it, _| it.keeps_down(host));
-        } else {
-            self.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {name}"));
-            self.scheduler.narrate_act(Act::Crash, host, frames::site(), || format!("{name} crashes"));
-            Node { sim: self, host }.restart();
-        }
+fn restart_node(sim: &mut Sim, host: usize, name: &str) {
+    if sim.devices.outages.is_down(host) {
+        sim.devices.outages.end(sim.scheduler, &sim.devices.hosts, frames::site(), |it, _| it.keeps_down(host));
+    } else {
+        sim.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {name}"));
+        sim.scheduler.narrate_act(Act::Crash, host, frames::site(), || format!("{name} crashes"));
+        Node { sim, host }.restart();
     }
+}
 
-    /// Returns false if the `name` is taken.
-    fn add_node(&mut self, name: &str) -> bool {
-        let is_new = self.devices.hosts.add(name);
-        if is_new {
-            self.files.make_room_for_node();
-            self.scheduler.facts.learn_item(Fact::HasNodes, name);
-            self.devices.outages.apply(self.scheduler, &self.devices.hosts);
-        }
-        is_new
+/// Returns false if the `name` is taken.
+fn add_node(sim: &mut Sim, name: &str) -> bool {
+    let is_new = sim.devices.hosts.add(name);
+    if is_new {
+        sim.files.make_room_for_node();
+        sim.scheduler.facts.learn_item(Fact::HasNodes, name);
+        sim.devices.outages.apply(sim.scheduler, &sim.devices.hosts);
     }
+    is_new
 }

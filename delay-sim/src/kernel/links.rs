@@ -120,7 +120,7 @@ impl Kernel {
     /// Loses all packets on `link` until the time `heals`.
     pub(crate) fn cut(&mut self, link: Link, heals: u64) {
         self.links.cuts.insert(link, heals);
-        (0..self.sockets.len()).for_each(|socket| self.watch_peer(socket));
+        (0..self.sockets.len()).for_each(|socket| self.connection(socket).watch_peer());
     }
 
     /// Ends the cuts that [`Self::cut`] has made, and the faults that keep connects from being answered.
@@ -135,7 +135,7 @@ impl Kernel {
             return;
         }
         let mut changed = std::mem::replace(&mut self.links.barriers, barriers);
-        (0..self.sockets.len()).for_each(|socket| self.watch_peer(socket));
+        (0..self.sockets.len()).for_each(|socket| self.connection(socket).watch_peer());
         changed.retain(|link, barrier| self.links.barrier(*link) != Some(*barrier));
         if !changed.is_empty() {
             self.resume_streams(|link| changed.contains_key(&link));
@@ -156,7 +156,7 @@ impl Kernel {
 
     pub(super) fn land(&mut self, packet: Packet) {
         match packet {
-            Packet::Segment(sender, segment) => self.land_segment(sender, segment),
+            Packet::Segment(sender, segment) => self.connection(sender).land_segment(segment),
             Packet::Datagram(datagram) => self.land_datagram(datagram),
         }
     }

@@ -123,8 +123,7 @@ pub(crate) struct Kernel {
     /// The bound sockets by host, whether it is TCP, and port. If the hosts share their ports, the host is always 0.
     ports: BTreeMap<(usize, bool, u16), Vec<usize>>,
     ports_given: u16,
-    /// For each address that was ever bound, by port, whether it is TCP, and IP: the host that has used it last.
-    owners: BTreeMap<(u16, bool, IpAddr), usize>,
+    owners: ports::Owners,
     /// The test has called `Node::share_loopback`.
     pub(crate) shares_ports: bool,
     /// The execution replays a trace from before [`Rule::Retransmission`](crate::wire::Rule::Retransmission).
@@ -210,11 +209,11 @@ impl Kernel {
             }
             match self.agenda.pop_first() {
                 Some((_, Due::Timer(timer))) => self.wake(Object::Timer(timer), IN),
-                Some((_, Due::Syn(socket, tries))) => self.ask(socket, tries),
-                Some((_, Due::Release(socket))) => self.flush(socket),
-                Some((_, Due::Connection(socket))) => self.expire(socket),
-                Some((_, Due::OldProbe(socket))) => self.old_probe(socket),
-                Some((_, Due::OldGiveUp(socket))) => self.old_give_up(socket),
+                Some((_, Due::Syn(socket, tries))) => self.connection(socket).ask(tries),
+                Some((_, Due::Release(socket))) => self.connection(socket).flush(),
+                Some((_, Due::Connection(socket))) => self.connection(socket).expire(),
+                Some((_, Due::OldProbe(socket))) => self.connection(socket).old_probe(),
+                Some((_, Due::OldGiveUp(socket))) => self.connection(socket).old_give_up(),
                 None => {}
             }
         }

@@ -5,7 +5,10 @@
 
 use super::{Kernel, Socket};
 use crate::wire::mix;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+};
 
 const FIRST_FREE_PORT: u16 = 49_152;
 const FREE_PORTS: u16 = u16::MAX - FIRST_FREE_PORT;
@@ -69,6 +72,36 @@ impl Socket {
     }
 }
 
+/// A port, whether it is for TCP, and an IP address.
+type Binding = (u16, bool, IpAddr);
+
+/// For each address that was ever bound, the host that has bound it last.
+#[derive(Default)]
+pub(super) struct Owners(BTreeMap<Binding, usize>);
+
+impl Owners {
+    fn of_port(&self, port: u16) -> impl Iterator<Item = (Binding, usize)> {
+        let from_port = self.0.range((port, false, Ipv4Addr::UNSPECIFIED.into())..);
+        from_port.take_while(move |(binding, _)| binding.0 == port).map(|(binding, host)| (*binding, *host))
+    }
+
+    fn add(&mut self, socket: &Socket) {
+        let (port, is_stream, ip) = (socket.local.port(), socket.is_stream(), socket.local.ip());
+        if ip.is_unspecified() {
+            // Packets for a particular IP would otherwise still go to an earlier owner.
+            let replaced: Vec<_> = self.of_port(port).filter(|(binding, _)| binding.1 == is_stream).collect();
+            self.0.extend(replaced.into_iter().map(|(binding, _)| (binding, socket.host)));
+        }
+        self.0.insert((port, is_stream, ip), socket.host);
+    }
+
+    fn host_of(&self, is_stream: bool, address: SocketAddr) -> Option<usize> {
+        let takes = |(_, is_tcp, ip): Binding| is_tcp == is_stream && (ip == address.ip() || ip.is_unspecified());
+        let owners = self.of_port(address.port()).filter(|(binding, _)| takes(*binding));
+        owners.min_by_key(|(binding, _)| binding.2.is_unspecified()).map(|(_, host)| host)
+    }
+}
+
 impl Kernel {
     /// The host in whose set of ports `host` binds.
     fn namespace(&self, host: usize) -> usize {
@@ -80,29 +113,10 @@ impl Kernel {
         (self.namespace(socket.host), socket.is_stream(), socket.local.port())
     }
 
-    fn note_owner(&mut self, socket: usize) {
-        let me = &self.sockets[socket];
-        if me.local.ip().is_unspecified() {
-            // Packets for a particular IP would otherwise still go to an earlier owner.
-            let stale: Vec<_> = self.owners_of(me.local.port()).filter(|(key, _)| key.1 == me.is_stream()).collect();
-            self.owners.extend(stale.into_iter().map(|(key, _)| (key, me.host)));
-        }
-        self.owners.insert((me.local.port(), me.is_stream(), me.local.ip()), me.host);
-    }
-
-    fn owners_of(&self, port: u16) -> impl Iterator<Item = ((u16, bool, IpAddr), usize)> {
-        let from_port = self.owners.range((port, false, Ipv4Addr::UNSPECIFIED.into())..);
-        from_port.take_while(move |(key, _)| key.0 == port).map(|(key, host)| (*key, *host))
-    }
-
     /// If the hosts share their ports: `to`, on the host that has bound that address last. That host may be down by now.
     pub(crate) fn with_owner(&self, is_stream: bool, to: Endpoint) -> Endpoint {
-        if !self.shares_ports {
-            return to;
-        }
-        let takes = |ip: IpAddr| ip == to.address.ip() || ip.is_unspecified();
-        let owners = self.owners_of(to.address.port()).filter(|(key, _)| key.1 == is_stream && takes(key.2));
-        owners.min_by_key(|(key, _)| key.2.is_unspecified()).map_or(to, |(_, host)| Endpoint { host, ..to })
+        let owner = self.shares_ports.then(|| self.owners.host_of(is_stream, to.address)).flatten();
+        owner.map_or(to, |host| Endpoint { host, ..to })
     }
 
     /// A process of `host` uses `socket`. If the hosts share their ports, a node takes over a listener or a UDP socket that the
@@ -112,7 +126,7 @@ impl Kernel {
         let is_server = me.is_listening() || !me.is_stream() && me.local.port() != 0;
         if self.shares_ports && me.host == 0 && host != 0 && is_server {
             (me.host, me.is_inherited) = (host, true);
-            self.note_owner(socket);
+            self.owners.add(&self.sockets[socket]);
             self.move_backlog(socket);
         }
     }
@@ -138,12 +152,12 @@ impl Kernel {
             return Err(libc::EADDRINUSE);
         }
         self.enter_port(socket);
-        self.note_owner(socket);
+        self.owners.add(&self.sockets[socket]);
         Ok(())
     }
 
     pub(crate) fn was_bound(&self, port: u16) -> bool {
-        self.owners_of(port).next().is_some()
+        self.owners.of_port(port).next().is_some()
     }
 
     /// Whether the program has bound a free port and closed it again, which is how tests find a port for another process.

@@ -252,16 +252,6 @@ impl Scheduler {
         &mut self.processes[self.current]
     }
 
-    /// The clock of the running process's host.
-    pub(crate) fn node_clock(&self) -> NodeClock {
-        self.node_clocks.get(self.processes[self.current].host).copied().unwrap_or_default()
-    }
-
-    /// The virtual time at which the running process's clock will have measured so many `nanoseconds` from now.
-    pub(crate) fn deadline_after(&self, nanoseconds: u64) -> u64 {
-        self.clock.after(self.node_clock().virtual_duration(nanoseconds))
-    }
-
     /// The kernel, brought up to the present.
     pub(crate) fn kernel_now(&mut self) -> &mut Kernel {
         self.timeline();

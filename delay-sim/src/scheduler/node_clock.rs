@@ -1,5 +1,6 @@
 //! The clock of one host, which may be ahead of virtual time or run faster.
 
+use super::Scheduler;
 use crate::wire::NEVER;
 
 const MILLION: u128 = 1_000_000;
@@ -14,7 +15,17 @@ pub(crate) struct NodeClock {
     drifts_since: u64,
 }
 
+/// The virtual time at which the clock of the running process will have measured so many `nanoseconds` from now.
+pub(crate) fn deadline_after(scheduler: &Scheduler, nanoseconds: u64) -> u64 {
+    scheduler.clock.after(NodeClock::of(scheduler).virtual_duration(nanoseconds))
+}
+
 impl NodeClock {
+    /// The clock of the running process's host.
+    pub(crate) fn of(scheduler: &Scheduler) -> Self {
+        scheduler.node_clocks.get(scheduler.processes[scheduler.current].host).copied().unwrap_or_default()
+    }
+
     /// Makes the clock run fast from the virtual time `now` on. A clock that drifts already keeps its rate.
     pub(crate) fn start_drift(&mut self, drift: u32, now: u64) {
         if self.drift == 0 {

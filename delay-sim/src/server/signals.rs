@@ -1,6 +1,6 @@
 //! The handler of the signals that end an execution, and of the trap that simulates the processor's counter.
 
-use crate::{machine::frames, real::driver, turns::Sim, wire::Fact};
+use crate::{machine::frames, real::driver, scheduler::node_clock::NodeClock, turns::Sim, wire::Fact};
 use std::{mem, ptr};
 
 /// A reading of the processor's counter takes up to this many nanoseconds. aws-lc gathers entropy from such jitter, and aborts
@@ -24,7 +24,7 @@ unsafe fn answer_counter(context: &mut libc::ucontext_t) -> bool {
     let time = Sim::enter().map_or(0, |sim| {
         let jitter = if sim.scheduler.follows(Rule::CounterJitter) { sim.scheduler.draw() % COUNTER_JITTER } else { 0 };
         sim.scheduler.clock.pass(1 + jitter);
-        sim.epochs.shown(sim.scheduler.node_clock(), libc::CLOCK_MONOTONIC, sim.scheduler.clock.now())
+        sim.epochs.shown(NodeClock::of(sim.scheduler), libc::CLOCK_MONOTONIC, sim.scheduler.clock.now())
     });
     (registers[libc::REG_RAX as usize], registers[libc::REG_RDX as usize]) =
         ((time as u32).into(), (time >> 32) as i64);

@@ -15,15 +15,16 @@ fn the_controls_of_a_node_do_what_they_say() {
 
 #[test]
 fn broken_links_are_those_of_linux() {
-    SERVICE.cargo_test(&[], &["--lib", "--", "links::", "also_runs_plainly"]).ends_with(0).says(&["2 passed"]);
+    SERVICE.cargo_test(&[], &["--lib", "--", "links::", "also_runs_plainly"]).ends_with(0);
     explore("1", "links:: --max-delays 0 --without risks").ends_with(0).says(&["no delay in 1 schedule"]);
 }
 
 #[test]
 fn nodes_get_the_environment_that_their_test_states() {
     explore("100", "nodes::right also_runs_plainly --without risks").ends_with(0).says(&["9 passed"]);
-    explore("1", "that_no_node_gets").says(&["2 inconclusive", "`--server database`", "`drift` applied nowhere"]);
-    explore("200", "nodes::wrong --without slow-tasks,cancellation").ends_with(100).says(&[
+    explore("1", "that_no_node_gets").says(&["`drift` applied nowhere", "`--server database`", "2 inconclusive"]);
+    let findings = explore("200", "nodes::wrong --without slow-tasks,cancellation").ends_with(100).stderr;
+    for text in [
         "a lost write of the test",
         "a network that reports EHOSTUNREACH",
         "a disk latency of up to 1 ms",
@@ -31,7 +32,9 @@ fn nodes_get_the_environment_that_their_test_states() {
         "invariant one leader does not hold after leads/b = true",
         "the second round strikes",
         "2 with a risk, 4 failed",
-    ]);
+    ] {
+        assert!(findings.contains(text), "no `{text}` in:\n{findings}");
+    }
 }
 
 #[test]

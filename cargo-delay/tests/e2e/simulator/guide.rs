@@ -26,8 +26,8 @@ fn the_chapter_on_crashes_quotes_what_its_test_prints() {
     let early = log.replace(acknowledge, "").replace("log.sync_data()?;", &format!("{acknowledge} log.sync_data()?;"));
     project.write("tests/log.rs", &format!("mod right {{ {log} }} mod early {{ {early} }}"));
     explore_in(&project, "--test log --samples 100").ends_with(100).says(&[
-        "1 passed, 1 failed",
         "FINDING: ids::log early::",
         "invariant a majority has synced does not hold after stored/",
+        "1 passed, 1 failed",
     ]);
 }

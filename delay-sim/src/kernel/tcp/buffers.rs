@@ -23,37 +23,50 @@ impl Socket {
     }
 }
 
-impl Kernel {
-    /// The sizes of the send buffer of `sender` and of the receive buffer of `receiver`.
-    fn buffers(&self, sender: usize, receiver: usize) -> [usize; 2] {
-        let (sender, receiver) = (&self.sockets[sender], &self.sockets[receiver]);
+/// The buffers for the bytes that one socket sends, and how full they are. All sizes are bytes.
+#[derive(Default)]
+pub(super) struct Buffers {
+    send: usize,
+    receive: usize,
+    /// The bytes that have arrived and that the peer has not read.
+    unread: usize,
+    /// The bytes that have not arrived yet.
+    pending: usize,
+    was_full: bool,
+}
+
+impl Buffers {
+    pub(super) fn of(kernel: &Kernel, socket: usize) -> Self {
+        let Some(Stream { other, pending_bytes, was_full, .. }) = kernel.sockets[socket].stream else {
+            return Self::default();
+        };
+        let (sender, receiver) = (&kernel.sockets[socket], &kernel.sockets[other]);
         let (mut send, mut receive) = (SEND_BYTES, RECEIVE_BYTES);
-        if self.links.has_small_buffers && sender.host != receiver.host {
+        if kernel.links.has_small_buffers && sender.host != receiver.host {
             let grown = receiver.stream.as_ref().map_or(0, |stream| stream.bytes_read) / GROWTH_DIVISOR;
             receive = grown.saturating_sub(SMALL_SEND_BYTES).clamp(SMALL_RECEIVE_BYTES, RECEIVE_BYTES);
             send = grown.saturating_sub(receive).clamp(SMALL_SEND_BYTES, SEND_BYTES);
         }
-        [
-            sender.chosen_buffer(libc::SO_SNDBUF).unwrap_or(send),
-            receiver.chosen_buffer(libc::SO_RCVBUF).unwrap_or(receive),
-        ]
+        Self {
+            send: sender.chosen_buffer(libc::SO_SNDBUF).unwrap_or(send),
+            receive: receiver.chosen_buffer(libc::SO_RCVBUF).unwrap_or(receive),
+            unread: kernel.available(other),
+            pending: pending_bytes,
+            was_full,
+        }
     }
 
-    /// How many more bytes a connected socket can send, and how many fit in all.
-    pub(super) fn room(&self, socket: usize) -> (usize, usize) {
-        let Some(Stream { other, pending_bytes, .. }) = self.sockets[socket].stream else { return (0, 0) };
-        let whole: usize = self.buffers(socket, other).iter().sum();
-        (whole.saturating_sub(pending_bytes + self.available(other)), whole)
+    /// How many more bytes the socket can send.
+    pub(super) fn room(&self) -> usize {
+        (self.send + self.receive).saturating_sub(self.pending + self.unread)
     }
 
-    pub(super) fn is_writable(&self, socket: usize) -> bool {
-        let (room, whole) = self.room(socket);
-        room >= whole / 3
+    pub(super) fn is_writable(&self) -> bool {
+        self.room() >= (self.send + self.receive) / 3
     }
 
-    /// Whether `socket` has written more than the receive buffer of its peer takes.
-    pub(super) fn waits_for_window(&self, socket: usize) -> bool {
-        let Some(Stream { other, was_full, .. }) = self.sockets[socket].stream else { return false };
-        was_full || self.available(other) > self.buffers(socket, other)[1]
+    /// Whether the socket has written more than the receive buffer of its peer takes.
+    pub(super) fn waits_for_window(&self) -> bool {
+        self.was_full || self.unread > self.receive
     }
 }

@@ -1,31 +1,24 @@
-//! TCP connections, from `listen` to the reset. There is no TIME_WAIT: the port of a closed socket is free at once.
-//!
-//! A segment passes up to three stages. It waits at its sender while the link is cut (`retransmission.rs`). The network holds it
-//! while the test or the schedule says so. Then it travels for the latency of the link.
+//! The calls on TCP sockets, from `listen` to `close`. There is no TIME_WAIT: the port of a closed socket is free at once.
 
 mod buffers;
+mod handshake;
 mod old_traces;
 mod retransmission;
+mod segments;
 #[cfg(test)]
 mod tests;
 
 use super::{
     ANY, Due, HUP, IN, Kernel, OUT, Object, Socket,
-    links::{Link, Packet, Segment, UNTIL_LIFTED},
+    links::{Link, Segment, UNTIL_LIFTED},
     ports::Endpoint,
 };
 use crate::wire::Fate;
+use buffers::Buffers;
 use retransmission::Timer;
 use std::{collections::VecDeque, mem};
 
 const SECOND: u64 = 1_000_000_000;
-
-/// The time from one SYN to the next, as in Linux 6.5 and later. After the last wait, at 131 s, the connect times out.
-const SYN_WAITS: [u64; 11] =
-    [SECOND, SECOND, SECOND, SECOND, SECOND, 2 * SECOND, 4 * SECOND, 8 * SECOND, 16 * SECOND, 32 * SECOND, 64 * SECOND];
-
-/// Linux sends three ARP requests, one each second, before it calls a neighbour unreachable.
-const ARP_TIMEOUT: u64 = 3 * SECOND;
 
 const BACKLOG_MAX: usize = 4096;
 
@@ -104,7 +97,38 @@ impl Socket {
     }
 }
 
+/// One end of a TCP connection, which sends and receives packets.
+pub(crate) struct Connection<'a> {
+    kernel: &'a mut Kernel,
+    socket: usize,
+}
+
+impl Connection<'_> {
+    fn me(&mut self) -> &mut Socket {
+        &mut self.kernel.sockets[self.socket]
+    }
+
+    fn stream(&mut self) -> &mut Stream {
+        self.kernel.stream(self.socket)
+    }
+
+    /// The other end.
+    fn peer(&mut self) -> Connection<'_> {
+        let other = self.stream().other;
+        self.kernel.connection(other)
+    }
+
+    /// The link on which this end sends.
+    fn hosts(&mut self) -> Link {
+        (self.me().host, self.peer().me().host)
+    }
+}
+
 impl Kernel {
+    pub(super) fn connection(&mut self, socket: usize) -> Connection<'_> {
+        Connection { kernel: self, socket }
+    }
+
     fn stream(&mut self, socket: usize) -> &mut Stream {
         self.sockets[socket].stream.as_mut().expect("the caller has seen that it is TCP")
     }
@@ -115,7 +139,7 @@ impl Kernel {
             State::Listening => readable,
             State::Connecting => common,
             State::Fresh | State::Done => common | readable | OUT | HUP,
-            State::Connected if self.sockets[socket].is_write_shut || self.is_writable(socket) => {
+            State::Connected if self.sockets[socket].is_write_shut || Buffers::of(self, socket).is_writable() => {
                 common | readable | OUT
             }
             State::Connected => common | readable,
@@ -162,7 +186,7 @@ impl Kernel {
                     Stream { state: State::Connecting, answer, is_unreported: true, ..Stream::default() };
                 let here = self.sockets[socket].host;
                 match self.links.latency((here, to.host), self.now) + self.links.latency((to.host, here), self.now) {
-                    0 => self.ask(socket, 0),
+                    0 => self.connection(socket).ask(0),
                     round_trip => _ = self.agenda.insert((self.now + round_trip, Due::Syn(socket, 0))),
                 }
                 Err(libc::EINPROGRESS)
@@ -184,6 +208,17 @@ impl Kernel {
         Ok(relay)
     }
 
+    /// The program sets an option of `socket`, which may be for UDP, at the time `now`.
+    pub(crate) fn set_option(&mut self, socket: usize, option: (i32, i32), value: Vec<u8>, now: u64) {
+        self.sockets[socket].options.insert(option, value);
+        let is_keepalive =
+            matches!(option, (libc::SOL_SOCKET, libc::SO_KEEPALIVE) | (libc::IPPROTO_TCP, libc::TCP_KEEPIDLE));
+        if is_keepalive && !self.has_old_rules && self.sockets[socket].is(State::Connected) {
+            self.advance(now);
+            self.connection(socket).reconfigure_keepalive();
+        }
+    }
+
     /// The other end of a connected socket.
     pub(crate) fn other_end(&self, socket: usize) -> Option<usize> {
         self.sockets[socket].stream.as_ref().filter(|it| it.state == State::Connected).map(|it| it.other)
@@ -197,49 +232,6 @@ impl Kernel {
     /// Whether the socket is closed, or its connection has ended in both directions.
     pub(crate) fn is_closed(&self, socket: usize) -> bool {
         self.sockets[socket].stream.as_ref().is_some_and(|stream| stream.is_orphan || stream.state == State::Done)
-    }
-
-    /// Sends the SYN of `socket`, after so many `tries` that have had no answer.
-    pub(super) fn ask(&mut self, socket: usize, tries: usize) {
-        let (Some(to), answer) = (self.sockets[socket].peer, self.stream(socket).answer) else { return };
-        // Another host may have taken over the port since the last try.
-        let to = self.with_owner(true, to);
-        self.sockets[socket].peer = Some(to);
-        let from = self.sockets[socket].source(to);
-        let is_cut = self.cut_until(from.host, to.host).or(self.cut_until(to.host, from.host)).is_some();
-        let answer = if is_cut { Answer::Silence } else { answer };
-        let listener = self.receiver(true, from, to).filter(|_| answer == Answer::Usual);
-        let has_room = |stream: &Stream| stream.queue.len() <= stream.backlog;
-        let waits: &[u64] = if self.has_old_rules { &old_traces::SYN_WAITS } else { &SYN_WAITS };
-        let (waited, user_timeout) = (waits[..tries].iter().sum::<u64>(), self.sockets[socket].user_timeout());
-        let patience = user_timeout.filter(|_| !self.has_old_rules).unwrap_or(u64::MAX);
-        match listener {
-            _ if tries == waits.len() || waited >= patience => self.fail(socket, libc::ETIMEDOUT),
-            _ if is_cut && self.links.reports_unreachable && waited >= ARP_TIMEOUT => {
-                self.fail(socket, libc::EHOSTUNREACH);
-            }
-            Some(listener) if has_room(self.stream(listener)) => self.establish(socket, listener, [from, to]),
-            None if answer != Answer::Silence => self.fail(socket, libc::ECONNREFUSED),
-            _ => {
-                self.record_failure(socket, libc::EINPROGRESS);
-                self.agenda.insert((self.now + waits[tries].min(patience - waited), Due::Syn(socket, tries + 1)));
-            }
-        }
-    }
-
-    /// Connects `socket` to a new socket, which waits for `listener` to accept it.
-    fn establish(&mut self, socket: usize, listener: usize, [from, to]: [Endpoint; 2]) {
-        let Socket { is_v6, options, .. } = &self.sockets[listener];
-        let (is_v6, options, last_heard) = (*is_v6, options.clone(), self.now);
-        let stream = Some(Stream { state: State::Connected, other: socket, last_heard, ..Stream::default() });
-        let blank = Socket::new(to.host, to.address.ip(), true);
-        let other = self.add_socket(Socket { is_v6, local: to.address, peer: Some(from), options, stream, ..blank });
-        self.enter_port(other);
-        self.stream(listener).queue.push_back(other);
-        let stream = self.stream(socket);
-        (stream.state, stream.other, stream.last_heard) = (State::Connected, other, last_heard);
-        self.wake(Object::Socket(socket), ANY);
-        self.wake(Object::Socket(listener), IN);
     }
 
     /// Moves the connections that wait for `listener` to accept them to the host of that listener.
@@ -257,64 +249,35 @@ impl Kernel {
         self.sockets.iter_mut().filter_map(|it| it.stream.as_mut()).for_each(|stream| stream.answer = Answer::Usual);
     }
 
-    fn fail(&mut self, socket: usize, error: i32) {
-        if !self.stream(socket).is_orphan {
-            self.record_failure(socket, error);
-        }
-        self.forget(socket);
-        self.sockets[socket].error = error;
-        self.sockets[socket].shut(libc::SHUT_RDWR);
-        self.wake(Object::Socket(socket), ANY);
-    }
-
-    /// Ends the connection at this end, without telling the peer. The segments that wait for a retransmission are lost.
-    fn forget(&mut self, socket: usize) {
-        self.stop_timer(socket);
-        let (has_old_rules, stream) = (self.has_old_rules, self.stream(socket));
-        (stream.state, stream.is_forgotten) = (State::Done, stream.is_forgotten || !has_old_rules);
-        let unsent = mem::take(&mut stream.unsent);
-        self.discard(socket, &unsent);
-    }
-
-    /// The last `segments` of `socket` never arrive.
-    fn discard(&mut self, socket: usize, segments: &VecDeque<Segment>) {
-        let stream = self.stream(socket);
-        stream.pending_bytes = stream.pending_bytes.saturating_sub(segments.iter().map(Segment::length).sum());
-        let count = segments.iter().filter(|it| it.is_recorded()).count();
-        self.timeline.iter_mut().for_each(|it| it.discard(socket, count));
-    }
-
-    /// Ends the connection with a reset, which is lost if the link is cut.
-    fn abort(&mut self, socket: usize) {
-        self.forget(socket);
-        self.transmit(socket, Segment::Reset, 0);
-    }
-
     /// `host` forgets its connections, and what it has not sent yet. A peer finds out only by sending something.
     pub(crate) fn cut_power(&mut self, host: usize) {
-        let is_in_use = |it: &Stream| it.state == State::Connected || !it.held.is_empty() || !it.unsent.is_empty();
         for socket in 0..self.sockets.len() {
-            if self.sockets[socket].host == host && self.sockets[socket].stream.as_ref().is_some_and(is_in_use) {
-                self.forget(socket);
-                let stream = self.stream(socket);
+            let Socket { host: owner, is_inherited, stream: Some(stream), .. } = &mut self.sockets[socket] else {
+                continue;
+            };
+            if *owner != host {
+                continue;
+            }
+            if stream.state == State::Connected || !stream.held.is_empty() || !stream.unsent.is_empty() {
                 stream.is_forgotten = true;
-                let (other, held) = (stream.other, mem::take(&mut stream.held));
-                self.discard(socket, &held);
-                if self.has_old_rules {
-                    self.old_notice_power_cut(other);
+                let (held, mut connection) = (mem::take(&mut stream.held), self.connection(socket));
+                connection.forget();
+                connection.discard(&held);
+                if connection.kernel.has_old_rules {
+                    connection.peer().old_notice_power_cut();
                 }
-            } else if self.sockets[socket].host == host
-                && self.sockets[socket].is_inherited
-                && self.sockets[socket].is_listening()
-            {
-                mem::take(&mut self.stream(socket).queue).into_iter().for_each(|waiting| self.unbind(waiting));
+            } else if *is_inherited {
+                // The listener stays open, but its backlog is lost.
+                for waiting in mem::take(&mut stream.queue) {
+                    self.unbind(waiting);
+                }
             }
         }
     }
 
     /// Accepts what fits of `bytes` as a write does, but loses them and resets the connection. Only the next call fails.
     pub(crate) fn lose_write(&mut self, socket: usize, bytes: &[u8]) -> Option<usize> {
-        let (other, length) = (self.other_end(socket)?, bytes.len().min(self.room(socket).0));
+        let (other, length) = (self.other_end(socket)?, bytes.len().min(Buffers::of(self, socket).room()));
         let is_accepted = length > 0 && !self.sockets[socket].is_write_shut;
         if is_accepted {
             self.record_segment([socket, other], &bytes[..length], Fate::Lost);
@@ -327,21 +290,21 @@ impl Kernel {
     pub(crate) fn reset(&mut self, socket: usize) {
         if self.sockets[socket].is(State::Connected) {
             let other = self.stream(socket).other;
-            self.arrive(socket, Segment::Reset);
-            self.arrive(other, Segment::Reset);
+            self.connection(socket).arrive(Segment::Reset);
+            self.connection(other).arrive(Segment::Reset);
         }
     }
 
     /// The socket is as new, and those that waited for it to accept them are reset.
     fn disconnect(&mut self, socket: usize) {
-        self.stop_timer(socket);
+        self.connection(socket).stop_timer();
         self.agenda.retain(|(_, due)| !matches!(due, Due::Syn(asking, _) if *asking == socket));
         for waiting in mem::take(self.stream(socket)).queue {
             self.unbind(waiting);
             if self.has_old_rules {
                 self.reset(waiting);
             } else if self.sockets[waiting].is(State::Connected) {
-                self.abort(waiting);
+                self.connection(waiting).abort();
             }
         }
         let me = &mut self.sockets[socket];
@@ -360,11 +323,11 @@ impl Kernel {
             State::Connected if !self.sockets[socket].is_write_shut => {}
             _ => return Err(libc::EPIPE),
         }
-        let length = bytes.len().min(self.room(socket).0);
+        let length = bytes.len().min(Buffers::of(self, socket).room());
         if length > 0 {
-            self.transmit(socket, Segment::Bytes(bytes[..length].to_vec()), release);
+            self.connection(socket).transmit(Segment::Bytes(bytes[..length].to_vec()), release);
         }
-        let is_full = !self.is_writable(socket);
+        let is_full = !Buffers::of(self, socket).is_writable();
         self.stream(socket).was_full |= is_full;
         if length == 0 && !bytes.is_empty() { Err(libc::EAGAIN) } else { Ok(length) }
     }
@@ -372,7 +335,7 @@ impl Kernel {
     /// Sends `bytes` at once, even if the buffers have no room for them.
     pub(crate) fn send_all(&mut self, socket: usize, bytes: &[u8]) -> Result<(), i32> {
         if let rest @ [_, ..] = &bytes[self.send_bytes(socket, bytes, 0)?..] {
-            self.transmit(socket, Segment::Bytes(rest.to_vec()), 0);
+            self.connection(socket).transmit(Segment::Bytes(rest.to_vec()), 0);
         }
         Ok(())
     }
@@ -396,66 +359,10 @@ impl Kernel {
             self.stream(socket).bytes_read += length;
         }
         self.timeline.iter_mut().filter(|_| !peeks).for_each(|it| it.read(socket, length));
-        if self.is_writable(other) && mem::take(&mut self.stream(other).was_full) {
+        if Buffers::of(self, other).is_writable() && mem::take(&mut self.stream(other).was_full) {
             self.wake(Object::Socket(other), OUT);
         }
         Ok(bytes)
-    }
-
-    /// The hosts of a connected socket and of its other end.
-    fn hosts(&mut self, socket: usize) -> (usize, usize) {
-        let other = self.stream(socket).other;
-        (self.sockets[socket].host, self.sockets[other].host)
-    }
-
-    /// Sends a new `segment`, which does not arrive before `release`.
-    fn transmit(&mut self, socket: usize, segment: Segment, release: u64) {
-        let is_reset = matches!(segment, Segment::Reset);
-        // TCP never sends a reset twice.
-        if is_reset && !self.has_old_rules && self.is_cut_from(socket) {
-            return;
-        }
-        let is_stalled = !is_reset && !self.has_old_rules && self.is_stalled(socket);
-        let (link, mut release) = (self.hosts(socket), release);
-        let is_blocked = self.links.held_until(link, self.now).is_some();
-        if self.has_old_rules && !is_blocked {
-            release = release.max(self.old_wait_for_acknowledgement(socket).unwrap_or(0));
-        }
-        let (is_late, stream) = (release > self.now, self.stream(socket));
-        stream.pending_bytes += segment.length();
-        let (is_held, other) = (is_stalled || is_blocked || is_late || !stream.held.is_empty(), stream.other);
-        if segment.is_recorded()
-            && let Some(sent) = self.record_segment([socket, other], segment.bytes(), Fate::Pending)
-        {
-            (sent.is_held, sent.needs_retransmission) = (is_held, is_stalled);
-        }
-        if is_stalled {
-            self.queue_for_retransmission(socket, segment);
-        } else {
-            self.hand_to_network(socket, segment, release);
-        }
-    }
-
-    /// The `segment` leaves its sender. The network holds it until `release`, and for as long as the link is held.
-    fn hand_to_network(&mut self, socket: usize, segment: Segment, release: u64) {
-        let link = self.hosts(socket);
-        let release = release.max(self.links.held_until(link, self.now).unwrap_or(0));
-        let is_late = release > self.now;
-        if !is_late && self.stream(socket).held.is_empty() {
-            return self.launch_segment(socket, segment);
-        }
-        self.stream(socket).held.push_back(segment);
-        self.agenda.extend((is_late && release != UNTIL_LIFTED).then_some((release, Due::Release(socket))));
-    }
-
-    pub(super) fn flush(&mut self, socket: usize) {
-        let (here, there) = self.hosts(socket);
-        if let Some(heals) = self.links.held_until((here, there), self.now) {
-            return self.agenda.extend((heals != UNTIL_LIFTED).then_some((heals, Due::Release(socket))));
-        }
-        for segment in mem::take(&mut self.stream(socket).held) {
-            self.launch_segment(socket, segment);
-        }
     }
 
     /// Sends what was held back on the connections for which the barrier of a link `is_lifted`.
@@ -463,79 +370,14 @@ impl Kernel {
         for socket in 0..self.sockets.len() {
             let is_waiting = |it: &Stream| !it.held.is_empty() || it.unacknowledged_until == UNTIL_LIFTED;
             if self.sockets[socket].stream.as_ref().is_some_and(is_waiting)
-                && let (here, there) = self.hosts(socket)
+                && let (here, there) = self.connection(socket).hosts()
                 && (is_lifted((here, there)) || is_lifted((there, here)))
             {
                 self.stream(socket).unacknowledged_until = 0;
                 if self.agenda.iter().all(|(_, due)| *due != Due::Release(socket)) {
-                    self.flush(socket);
+                    self.connection(socket).flush();
                 }
             }
-        }
-    }
-
-    fn launch_segment(&mut self, socket: usize, segment: Segment) {
-        let link = self.hosts(socket);
-        let arrival = (self.now + self.links.latency(link, self.now)).max(self.stream(socket).last_arrival);
-        self.stream(socket).last_arrival = arrival;
-        self.launch(Packet::Segment(socket, segment), arrival);
-    }
-
-    pub(super) fn land_segment(&mut self, sender: usize, segment: Segment) {
-        let stream = self.stream(sender);
-        stream.pending_bytes = stream.pending_bytes.saturating_sub(segment.length());
-        let (other, is_recorded, length) = (stream.other, segment.is_recorded(), segment.length());
-        let (expected, needs_acknowledgement) = (self.available(other) + length, !matches!(segment, Segment::Reset));
-        // The sender may have been disconnected for a new attempt while the segment was on its way.
-        if matches!(self.stream(sender).state, State::Connected | State::Done) {
-            self.arrive(other, segment);
-            if needs_acknowledgement && !self.has_old_rules {
-                self.acknowledge(sender);
-            }
-        }
-        let receiver = (self.available(other) == expected).then_some(other);
-        self.timeline.iter_mut().filter(|_| is_recorded).for_each(|it| it.land_next(sender, receiver));
-    }
-
-    fn answer_with_reset(&mut self, socket: usize) {
-        let link = self.hosts(socket);
-        if self.links.barrier(link).is_some() || !self.has_old_rules && self.is_cut_from(socket) {
-            self.transmit(socket, Segment::Reset, 0);
-        } else {
-            self.launch_segment(socket, Segment::Reset);
-        }
-    }
-
-    fn arrive(&mut self, socket: usize, segment: Segment) {
-        let (is_read_shut, stream) = (self.sockets[socket].is_read_shut, self.stream(socket));
-        match segment {
-            Segment::Bytes(_) if stream.state != State::Connected => self.answer_with_reset(socket),
-            Segment::Fin if stream.is_forgotten => self.answer_with_reset(socket),
-            Segment::Bytes(_) if stream.is_orphan || is_read_shut && stream.has_sent_fin => {
-                self.arrive(socket, Segment::Reset);
-                self.answer_with_reset(socket);
-            }
-            Segment::Bytes(bytes) => {
-                stream.inbox.extend(bytes);
-                self.wake(Object::Socket(socket), IN);
-            }
-            _ if stream.state != State::Connected => {}
-            Segment::Fin => {
-                stream.has_got_fin = true;
-                stream.state = if stream.has_sent_fin { State::Done } else { State::Connected };
-                self.sockets[socket].is_read_shut = true;
-                self.wake(Object::Socket(socket), ANY);
-            }
-            Segment::Reset if stream.has_got_fin => self.fail(socket, libc::EPIPE),
-            Segment::Reset => self.fail(socket, libc::ECONNRESET),
-        }
-    }
-
-    fn send_fin(&mut self, socket: usize) {
-        let stream = self.stream(socket);
-        if !mem::replace(&mut stream.has_sent_fin, true) {
-            stream.state = if stream.has_got_fin { State::Done } else { State::Connected };
-            self.transmit(socket, Segment::Fin, 0);
         }
     }
 
@@ -553,7 +395,7 @@ impl Kernel {
             State::Connected => {
                 self.sockets[socket].shut(how);
                 if how != libc::SHUT_RD {
-                    self.send_fin(socket);
+                    self.connection(socket).send_fin();
                 }
             }
         }
@@ -566,10 +408,13 @@ impl Kernel {
         let stream = self.stream(socket);
         let has_unread = !mem::take(&mut stream.inbox).is_empty();
         stream.is_orphan = true;
+        let aborts = has_unread || linger[0] != 0 && linger[1] == 0;
         match stream.state {
             State::Listening | State::Connecting => self.disconnect(socket),
-            State::Connected if has_unread || linger[0] != 0 && linger[1] == 0 => self.abort(socket),
-            State::Connected => self.send_fin(socket),
+            // Both ends have shut down, but the last bytes of this end have not arrived.
+            State::Done if aborts && !stream.unsent.is_empty() => self.connection(socket).abort(),
+            State::Connected if aborts => self.connection(socket).abort(),
+            State::Connected => self.connection(socket).send_fin(),
             State::Fresh | State::Done => {}
         }
     }

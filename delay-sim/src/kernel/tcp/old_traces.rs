@@ -2,40 +2,43 @@
 //!
 //! A cut holds back segments and releases them as soon as it heals. Only a power cut makes a connection time out.
 
-use super::{Due, Kernel, SECOND, State, retransmission::KeepaliveOptions};
+use super::{Buffers, Connection, Due, SECOND, State, retransmission::KeepaliveOptions};
 
-impl Kernel {
-    /// Notes that `socket` sends a segment. If the segment has to wait for an acknowledgement that a cut holds back, returns
+impl Connection<'_> {
+    /// Notes that this end sends a segment. If the segment has to wait for an acknowledgement that a cut holds back, returns
     /// when that cut heals.
-    pub(super) fn old_wait_for_acknowledgement(&mut self, socket: usize) -> Option<u64> {
-        let (here, there) = self.hosts(socket);
-        let (heals, stream) = (self.cut_until(there, here)?, self.stream(socket));
+    pub(super) fn old_wait_for_acknowledgement(&mut self) -> Option<u64> {
+        let (here, there) = self.hosts();
+        let (heals, stream) = (self.kernel.cut_until(there, here)?, self.stream());
         let (previous, other) = (std::mem::replace(&mut stream.unacknowledged_until, heals), stream.other);
         // A closed socket answers with a reset, which cannot pass the cut either.
-        (previous > self.now || self.is_closed(other)).then_some(heals)
+        (previous > self.kernel.now || self.kernel.is_closed(other)).then_some(heals)
     }
 
-    /// Plans how `socket` finds out that its peer has lost power.
-    pub(super) fn old_notice_power_cut(&mut self, socket: usize) {
-        if self.waits_for_window(socket) {
-            self.old_probe(socket);
+    /// Plans how this end finds out that its peer has lost power.
+    pub(super) fn old_notice_power_cut(&mut self) {
+        if Buffers::of(self.kernel, self.socket).waits_for_window() {
+            self.old_probe();
         }
-        if let Some(KeepaliveOptions { idle, interval, probes }) = KeepaliveOptions::of(&self.sockets[socket]) {
-            let first = self.now + idle;
-            self.agenda.extend([(first, Due::OldProbe(socket)), (first + interval * probes, Due::OldGiveUp(socket))]);
-        }
-    }
-
-    /// The peer of `socket` has lost power, and answers a probe with a reset once it is back.
-    pub(in crate::kernel) fn old_probe(&mut self, socket: usize) {
-        if let Some(other) = self.other_end(socket) {
-            self.answer_with_reset(other);
+        if let Some(KeepaliveOptions { idle, interval, probes }) = KeepaliveOptions::of(self.me()) {
+            let first = self.kernel.now + idle;
+            self.kernel.agenda.extend([
+                (first, Due::OldProbe(self.socket)),
+                (first + interval * probes, Due::OldGiveUp(self.socket)),
+            ]);
         }
     }
 
-    pub(in crate::kernel) fn old_give_up(&mut self, socket: usize) {
-        if self.sockets[socket].is(State::Connected) {
-            self.fail(socket, libc::ETIMEDOUT);
+    /// The peer has lost power, and answers a probe with a reset once it is back.
+    pub(in crate::kernel) fn old_probe(&mut self) {
+        if self.me().is(State::Connected) {
+            self.peer().answer_with_reset();
+        }
+    }
+
+    pub(in crate::kernel) fn old_give_up(&mut self) {
+        if self.me().is(State::Connected) {
+            self.fail(libc::ETIMEDOUT);
         }
     }
 }

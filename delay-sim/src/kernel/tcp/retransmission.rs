@@ -7,7 +7,7 @@
 //! A connection has a timer only while its link is cut or its peer is gone. Probes on a working link would change nothing, and
 //! they would keep a deadlocked test running for ever.
 
-use super::{Due, Kernel, SECOND, Segment, Socket, State};
+use super::{Buffers, Connection, Due, SECOND, Segment, Socket, State};
 use crate::wire::MILLISECOND;
 
 /// The retransmission timeout (RTO) of a link without latency: `TCP_RTO_MIN` plus one tick of the kernel's clock.
@@ -78,205 +78,195 @@ impl Socket {
     }
 }
 
-impl Kernel {
-    /// Whether the packets that a connected `socket` sends are lost.
-    pub(super) fn is_cut_from(&mut self, socket: usize) -> bool {
-        let (here, there) = self.hosts(socket);
-        self.cut_until(here, there).is_some()
+impl Connection<'_> {
+    /// Whether a cut loses the packets that this end sends.
+    pub(super) fn loses_outgoing(&mut self) -> bool {
+        let (here, there) = self.hosts();
+        self.kernel.cut_until(here, there).is_some()
     }
 
-    fn is_cut_towards(&mut self, socket: usize) -> bool {
-        let (here, there) = self.hosts(socket);
-        self.cut_until(there, here).is_some()
+    fn loses_incoming(&mut self) -> bool {
+        let (here, there) = self.hosts();
+        self.kernel.cut_until(there, here).is_some()
     }
 
-    fn is_peer_gone(&mut self, socket: usize) -> bool {
-        let other = self.stream(socket).other;
-        self.stream(other).is_forgotten
+    fn is_peer_gone(&mut self) -> bool {
+        self.peer().stream().is_forgotten
     }
 
-    fn backoff(&mut self, socket: usize) -> Option<&mut Backoff> {
-        match &mut self.stream(socket).timer {
+    fn backoff(&mut self) -> Option<&mut Backoff> {
+        match &mut self.stream().timer {
             Some(Timer { purpose: Purpose::Retransmission(backoff), .. }) => Some(backoff),
             _ => None,
         }
     }
 
-    fn rto(&mut self, socket: usize) -> u64 {
-        let link = self.hosts(socket);
-        RTO_MIN.saturating_add(self.links.usual_round_trip(link)).min(RTO_MAX)
+    fn rto(&mut self) -> u64 {
+        let link = self.hosts();
+        RTO_MIN.saturating_add(self.kernel.links.usual_round_trip(link)).min(RTO_MAX)
     }
 
-    pub(super) fn stop_timer(&mut self, socket: usize) {
-        if let Some(timer) = self.stream(socket).timer.take() {
-            self.agenda.remove(&(timer.due, Due::Connection(socket)));
+    pub(super) fn stop_timer(&mut self) {
+        if let Some(timer) = self.stream().timer.take() {
+            self.kernel.agenda.remove(&(timer.due, Due::Connection(self.socket)));
         }
     }
 
-    fn start_timer(&mut self, socket: usize, due: u64, purpose: Purpose) {
-        self.stop_timer(socket);
-        self.stream(socket).timer = Some(Timer { due, purpose });
-        self.agenda.insert((due, Due::Connection(socket)));
+    fn start_timer(&mut self, due: u64, purpose: Purpose) {
+        self.stop_timer();
+        self.stream().timer = Some(Timer { due, purpose });
+        self.kernel.agenda.insert((due, Due::Connection(self.socket)));
     }
 
     /// Starts the retransmission timer, unless it is running already.
-    fn begin_backoff(&mut self, socket: usize, delivered: u32) {
-        if self.backoff(socket).is_none() && !self.stream(socket).is_forgotten {
-            let (due, backoff) = (self.now + self.rto(socket), Backoff { since: self.now, expiries: 0, delivered });
-            self.start_timer(socket, due, Purpose::Retransmission(backoff));
+    fn begin_backoff(&mut self, delivered: u32) {
+        if self.backoff().is_none() && !self.stream().is_forgotten {
+            let (due, backoff) =
+                (self.kernel.now + self.rto(), Backoff { since: self.kernel.now, expiries: 0, delivered });
+            self.start_timer(due, Purpose::Retransmission(backoff));
         }
     }
 
-    /// Whether a new segment of `socket` has to wait for a retransmission.
-    pub(super) fn is_stalled(&mut self, socket: usize) -> bool {
-        self.backoff(socket).is_some() || self.is_cut_from(socket)
+    /// Whether a new segment has to wait for a retransmission.
+    pub(super) fn is_stalled(&mut self) -> bool {
+        self.backoff().is_some() || self.loses_outgoing()
     }
 
-    /// Keeps a new `segment` of a socket that [is stalled](Self::is_stalled).
-    pub(super) fn queue_for_retransmission(&mut self, socket: usize, segment: Segment) {
-        self.stream(socket).unsent.push_back(segment);
-        self.begin_backoff(socket, 0);
+    /// Keeps a new `segment` while this end [is stalled](Self::is_stalled).
+    pub(super) fn queue_for_retransmission(&mut self, segment: Segment) {
+        self.stream().unsent.push_back(segment);
+        self.begin_backoff(0);
         // Without Nagle's algorithm the segment leaves at once. If it is acknowledged, earlier losses are repaired without the timer.
-        let is_before_rto = self.backoff(socket).is_some_and(|backoff| backoff.expiries < EXPIRIES_UNTIL_RTO);
-        if is_before_rto && self.sockets[socket].tcp_option(libc::TCP_NODELAY).is_some() {
-            self.retransmit(socket, INITIAL_WINDOW);
+        let is_before_rto = self.backoff().is_some_and(|backoff| backoff.expiries < EXPIRIES_UNTIL_RTO);
+        if is_before_rto && self.me().tcp_option(libc::TCP_NODELAY).is_some() {
+            self.retransmit(INITIAL_WINDOW);
         }
     }
 
-    /// A segment of `sender` has reached its peer, which acknowledges it.
-    pub(super) fn acknowledge(&mut self, sender: usize) {
-        let receiver = self.stream(sender).other;
-        self.hear_from_peer(receiver);
-        if self.is_cut_towards(sender) {
-            self.begin_backoff(sender, 1);
+    /// A segment of this end has reached the peer, which acknowledges it.
+    pub(super) fn acknowledge(&mut self) {
+        self.peer().hear_from_peer();
+        if self.loses_incoming() {
+            self.begin_backoff(1);
         } else {
-            self.hear_from_peer(sender);
+            self.hear_from_peer();
         }
     }
 
-    fn hear_from_peer(&mut self, socket: usize) {
-        self.stream(socket).last_heard = self.now;
-        if self.stream(socket).timer.is_some() {
-            self.restart_keepalive(socket);
+    fn hear_from_peer(&mut self) {
+        self.stream().last_heard = self.kernel.now;
+        if self.stream().timer.is_some() {
+            self.restart_keepalive();
         }
     }
 
     /// Sends the segments that wait. If acknowledgements are lost, at most `window` segments get through.
-    fn retransmit(&mut self, socket: usize, window: u32) {
-        if self.is_cut_from(socket) {
+    fn retransmit(&mut self, window: u32) {
+        if self.loses_outgoing() {
             return;
         }
-        if self.is_cut_towards(socket) {
-            while let Some(backoff) = self.backoff(socket).filter(|backoff| backoff.delivered < window) {
+        if self.loses_incoming() {
+            while let Some(backoff) = self.backoff().filter(|backoff| backoff.delivered < window) {
                 backoff.delivered += 1;
-                let Some(segment) = self.stream(socket).unsent.pop_front() else { return };
-                self.hand_to_network(socket, segment, 0);
+                let Some(segment) = self.stream().unsent.pop_front() else { return };
+                self.hand_to_network(segment, 0);
             }
             return;
         }
-        self.stop_timer(socket);
-        if self.stream(socket).unsent.is_empty() {
-            return self.answer_probe(socket);
+        self.stop_timer();
+        if self.stream().unsent.is_empty() {
+            return self.answer_probe();
         }
-        while let Some(segment) = self.stream(socket).unsent.pop_front() {
-            self.hand_to_network(socket, segment, 0);
+        while let Some(segment) = self.stream().unsent.pop_front() {
+            self.hand_to_network(segment, 0);
         }
     }
 
-    /// A packet of `socket` without new bytes has reached the other host, and the answer gets back.
-    fn answer_probe(&mut self, socket: usize) {
-        self.stream(socket).last_heard = self.now;
-        if self.is_peer_gone(socket) {
-            let other = self.stream(socket).other;
-            self.answer_with_reset(other);
+    /// A packet without new bytes has reached the other host, and the answer gets back.
+    fn answer_probe(&mut self) {
+        self.stream().last_heard = self.kernel.now;
+        if self.is_peer_gone() {
+            self.peer().answer_with_reset();
         }
     }
 
     /// The timer of a connection has expired.
-    pub(in crate::kernel) fn expire(&mut self, socket: usize) {
-        match self.stream(socket).timer.map(|timer| timer.purpose) {
-            Some(Purpose::Retransmission(backoff)) => self.back_off(socket, backoff),
-            Some(Purpose::Keepalive(unanswered)) => self.probe(socket, unanswered),
+    pub(in crate::kernel) fn expire(&mut self) {
+        match self.stream().timer.map(|timer| timer.purpose) {
+            Some(Purpose::Retransmission(backoff)) => self.back_off(backoff),
+            Some(Purpose::Keepalive(unanswered)) => self.probe(unanswered),
             None => {}
         }
     }
 
-    fn back_off(&mut self, socket: usize, backoff: Backoff) {
-        let (rto, user_timeout) = (self.rto(socket), self.sockets[socket].user_timeout());
-        let usual = if self.stream(socket).is_orphan { ORPHAN_PATIENCE } else { PATIENCE };
+    fn back_off(&mut self, backoff: Backoff) {
+        let (rto, user_timeout) = (self.rto(), self.me().user_timeout());
+        let usual = if self.stream().is_orphan { ORPHAN_PATIENCE } else { PATIENCE };
         let deadline = backoff.since + u64::from(EXPIRIES_UNTIL_RTO) * rto + user_timeout.unwrap_or(usual);
-        if self.now >= deadline {
-            return self.give_up(socket);
+        if self.kernel.now >= deadline {
+            return self.give_up();
         }
-        let next = self.now + (rto << backoff.expiries.min(10)).min(RTO_MAX);
+        let next = self.kernel.now + (rto << backoff.expiries.min(10)).min(RTO_MAX);
         // Only `TCP_USER_TIMEOUT` shortens the last wait.
         let due = if user_timeout.is_some() { next.min(deadline) } else { next };
-        self.start_timer(socket, due, Purpose::Retransmission(Backoff { expiries: backoff.expiries + 1, ..backoff }));
-        self.retransmit(socket, 1);
+        self.start_timer(due, Purpose::Retransmission(Backoff { expiries: backoff.expiries + 1, ..backoff }));
+        self.retransmit(1);
     }
 
-    fn probe(&mut self, socket: usize, unanswered: u64) {
-        self.stop_timer(socket);
-        let options = KeepaliveOptions::of(&self.sockets[socket]).filter(|_| !self.is_closed(socket));
+    fn probe(&mut self, unanswered: u64) {
+        self.stop_timer();
+        let options = KeepaliveOptions::of(self.me()).filter(|_| !self.kernel.is_closed(self.socket));
         let Some(KeepaliveOptions { interval, probes, .. }) = options else { return };
-        let silence = self.now - self.stream(socket).last_heard;
-        let user_timeout = self.sockets[socket].user_timeout();
+        let silence = self.kernel.now - self.stream().last_heard;
+        let user_timeout = self.me().user_timeout();
         if user_timeout.map_or(unanswered >= probes, |timeout| unanswered > 0 && silence >= timeout) {
-            self.give_up(socket);
-            self.answer_with_reset(socket);
-        } else if self.is_cut_from(socket) || self.is_cut_towards(socket) {
-            self.start_timer(socket, self.now + interval, Purpose::Keepalive(unanswered + 1));
+            self.give_up();
+            self.answer_with_reset();
+        } else if self.loses_outgoing() || self.loses_incoming() {
+            self.start_timer(self.kernel.now + interval, Purpose::Keepalive(unanswered + 1));
         } else {
-            self.answer_probe(socket);
+            self.answer_probe();
         }
     }
 
-    fn give_up(&mut self, socket: usize) {
-        let is_unreachable =
-            self.links.reports_unreachable && (self.is_cut_from(socket) || self.is_cut_towards(socket));
-        self.fail(socket, if is_unreachable { libc::EHOSTUNREACH } else { libc::ETIMEDOUT });
-        let other = self.stream(socket).other;
-        self.watch_peer(other);
+    fn give_up(&mut self) {
+        let is_unreachable = self.kernel.links.reports_unreachable && (self.loses_outgoing() || self.loses_incoming());
+        self.fail(if is_unreachable { libc::EHOSTUNREACH } else { libc::ETIMEDOUT });
+        self.peer().watch_peer();
     }
 
     /// Starts the timer with which a quiet connection notices that its link is cut, or that its peer is gone.
-    pub(in crate::kernel) fn watch_peer(&mut self, socket: usize) {
-        if self.has_old_rules
-            || !self.sockets[socket].is(State::Connected)
-            || !(self.is_cut_from(socket) || self.is_cut_towards(socket) || self.is_peer_gone(socket))
+    pub(in crate::kernel) fn watch_peer(&mut self) {
+        if self.kernel.has_old_rules
+            || !self.me().is(State::Connected)
+            || !(self.loses_outgoing() || self.loses_incoming() || self.is_peer_gone())
         {
             return;
         }
-        if self.waits_for_window(socket) {
+        if Buffers::of(self.kernel, self.socket).waits_for_window() {
             // Linux probes a closed window with the backoff of retransmission.
-            self.begin_backoff(socket, INITIAL_WINDOW);
-        } else if let Some(KeepaliveOptions { idle, .. }) = KeepaliveOptions::of(&self.sockets[socket])
-            && self.stream(socket).timer.is_none()
+            self.begin_backoff(INITIAL_WINDOW);
+        } else if let Some(KeepaliveOptions { idle, .. }) = KeepaliveOptions::of(self.me())
+            && self.stream().timer.is_none()
         {
             // Until now, each probe would have been answered.
-            let (now, stream) = (self.now, self.stream(socket));
+            let (now, stream) = (self.kernel.now, self.stream());
             stream.last_heard = now - (now - stream.last_heard) % idle;
             let due = stream.last_heard + idle;
-            self.start_timer(socket, due, Purpose::Keepalive(0));
+            self.start_timer(due, Purpose::Keepalive(0));
         }
     }
 
-    fn restart_keepalive(&mut self, socket: usize) {
-        if self.backoff(socket).is_none() {
-            self.stop_timer(socket);
-            self.watch_peer(socket);
+    fn restart_keepalive(&mut self) {
+        if self.backoff().is_none() {
+            self.stop_timer();
+            self.watch_peer();
         }
     }
 
-    /// The program sets an option of `socket` at the time `now`. Turning keepalive on starts its idle time anew.
-    pub(crate) fn set_option(&mut self, socket: usize, option: (i32, i32), value: Vec<u8>, now: u64) {
-        self.sockets[socket].options.insert(option, value);
-        let is_keepalive =
-            matches!(option, (libc::SOL_SOCKET, libc::SO_KEEPALIVE) | (libc::IPPROTO_TCP, libc::TCP_KEEPIDLE));
-        if is_keepalive && !self.has_old_rules && self.sockets[socket].is(State::Connected) {
-            self.advance(now);
-            self.stream(socket).last_heard = now;
-            self.restart_keepalive(socket);
-        }
+    /// The program has turned keepalive on or changed its idle time, which therefore starts anew.
+    pub(super) fn reconfigure_keepalive(&mut self) {
+        self.stream().last_heard = self.kernel.now;
+        self.restart_keepalive();
     }
 }

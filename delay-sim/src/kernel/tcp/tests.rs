@@ -342,7 +342,7 @@ fn a_node_inherits_a_listener_with_its_connections_and_loses_those_in_a_power_cu
     kernel.inherit(listener, 2);
     run_timers(&mut kernel);
     assert_eq!(
-        [early, slow].map(|client| (kernel.hosts(client).1, kernel.sockets[client].peer.unwrap().host)),
+        [early, slow].map(|client| (kernel.connection(client).hosts().1, kernel.sockets[client].peer.unwrap().host)),
         [(2, 2); 2]
     );
     kernel.cut_power(2);
