@@ -12,7 +12,7 @@ use delay_formats::numbers::count;
 use delay_sim::wire::Fact;
 use std::time::Duration;
 
-/// With the default budget, incidents get up to this much time on top of it. So the other searches lose nothing.
+/// With the default budget, incidents get up to this much time on top of it. In a test with nodes they may also use half of the budget.
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
 
 /// Searches random incidents. Of a budget that the user has set, they get a quarter before the baseline and most of the rest after it.
@@ -29,12 +29,17 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pa
     let (before, began) = (driver.budget.extra, driver.runner.elapsed());
     driver.budget.extra += DEFAULT_TIME;
     let quarters = match pass {
+        // Nodes have more kinds of faults and environments, so their incidents need more samples to meet each combination.
+        Pass::First if is_default && survey.first.has(Fact::HasNodes) => 3,
         Pass::First if is_default => 2,
         Pass::First => 1,
         Pass::Second => 3,
     };
-    let result = search(&mut incidents, driver, survey, began.saturating_add(driver.time_left() / 4 * quarters));
-    driver.budget.extra = before + driver.runner.elapsed().saturating_sub(began);
+    let share = driver.time_left() / 4 * quarters;
+    let result = search(&mut incidents, driver, survey, began.saturating_add(share));
+    // The other searches get back the time of the incidents and of minimising, except for the part that came from their budget.
+    let used = driver.runner.elapsed().saturating_sub(began);
+    driver.budget.extra = before + used.saturating_sub(used.min(share).saturating_sub(DEFAULT_TIME));
     driver.runner.renew_deadline();
     survey.incidents = Some(incidents);
     result
