@@ -227,6 +227,17 @@ mod limited {
     }
 }
 
+/// The trace `instant-heal.trace` is a failure of this test. In that trace, a write arrives as soon as its partition heals.
+#[tokio::test]
+async fn a_write_waits_for_its_backoff() {
+    relay("a");
+    let (stream, start) = (TcpStream::connect("a:80").await.unwrap(), Instant::now());
+    faults(Fault::Partition, 1);
+    limit_outages(SECOND, Duration::ZERO);
+    request(stream, "a").await.unwrap();
+    assert!(!(1_050..1_200).contains(&start.elapsed().as_millis()), "no backoff");
+}
+
 #[tokio::test]
 async fn partition_on_loopback() {
     faults(Fault::Partition, 1);

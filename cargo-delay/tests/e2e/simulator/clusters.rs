@@ -20,6 +20,13 @@ fn broken_links_are_those_of_linux() {
 }
 
 #[test]
+fn a_partition_in_an_older_trace_keeps_its_meaning() {
+    let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/traces/instant-heal.trace");
+    SERVICE.delay(&["replay", trace]).ends_with(0).says(&["as recorded: panic in main: no backoff"]);
+    explore("30", "waits_for_its_backoff --without risks").ends_with(0).says(&["1 passed"]);
+}
+
+#[test]
 fn nodes_get_the_environment_that_their_test_states() {
     explore("100", "nodes::right also_runs_plainly --without risks").ends_with(0).says(&["9 passed"]);
     explore("1", "that_no_node_gets").says(&["`drift` applied nowhere", "`--server database`", "2 inconclusive"]);
