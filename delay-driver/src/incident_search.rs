@@ -1,4 +1,4 @@
-//! The first search of a test that allows faults on its network or its nodes: random incidents.
+//! The first search of a test that allows faults on its network or its nodes, or states their latency: random incidents.
 
 use crate::{
     driver::{Driver, Runner},

@@ -65,7 +65,7 @@ pub fn skew(most: Duration) {
 
 /// Lets the clocks of each node keep time or run fast by so many `parts_per_million`. Does nothing under plain `cargo test`.
 ///
-/// This affects `Instant`, `SystemTime`, sleeps and timeouts.
+/// This affects `Instant`, `SystemTime`, sleeps and timeouts. A second call does not change a clock that runs fast already.
 ///
 /// # Panics
 /// If the number is over 1,000,000.

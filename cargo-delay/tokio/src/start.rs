@@ -18,7 +18,7 @@ fn new_runtime() -> Runtime {
 /// The closure of a node, which a new thread calls after each crash. A mutex would stay locked if the node crashed during the call.
 struct Main<M>(M);
 
-// SAFETY: only the first thread of the node's present life calls the closure. The simulator never runs a crashed thread again.
+// SAFETY: one thread calls the closure at each start of the node, and the simulator never runs a crashed thread again.
 #[expect(unsafe_code, reason = "see above")]
 unsafe impl<M: Send> Sync for Main<M> {}
 

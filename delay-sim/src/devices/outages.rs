@@ -57,7 +57,7 @@ impl Outage {
         }
     }
 
-    /// Whether it describes how the machines are set up. Such an outage never ends.
+    /// Whether this is a property of the machines, such as their clocks, which not even `end_faults` ends.
     pub(crate) fn is_permanent(&self) -> bool {
         matches!(self, Self::Unreachable | Self::SmallBuffers | Self::Skew(..) | Self::Drift(..))
     }

@@ -71,7 +71,7 @@ pub(crate) struct Socket {
     pub(crate) options: BTreeMap<(i32, i32), Vec<u8>>,
     is_read_shut: bool,
     is_write_shut: bool,
-    /// The test has bound it and handed it to a node. The test may still have a copy, so a crash does not close it.
+    /// The test has bound this socket and handed it to a node. The test may still have a copy, so a crash leaves the socket open.
     is_inherited: bool,
     /// `None` for UDP.
     stream: Option<Stream>,

@@ -113,7 +113,7 @@ impl Kernel {
         (self.namespace(socket.host), socket.is_stream(), socket.local.port())
     }
 
-    /// If the hosts share their ports: `to`, on the host that has bound that address last. That host may be down by now.
+    /// If the hosts share their ports, redirects `to` to the host that has bound its address last, even if that host is down.
     pub(crate) fn with_owner(&self, is_stream: bool, to: Endpoint) -> Endpoint {
         let owner = self.shares_ports.then(|| self.owners.host_of(is_stream, to.address)).flatten();
         owner.map_or(to, |host| Endpoint { host, ..to })

@@ -206,7 +206,7 @@ pub(crate) struct Scheduler {
     pub(crate) budgets: Budgets,
     pub(crate) workloads: Workloads,
     pub(crate) clock: Clock,
-    /// By host. A host without an entry has the virtual time.
+    /// The clock of each host, by its index. A host without an entry has an exact clock.
     pub(crate) node_clocks: Vec<NodeClock>,
     pub(crate) kernel: Kernel,
     pub(crate) history: History,

@@ -8,7 +8,7 @@ const MILLION: u128 = 1_000_000;
 /// All times are nanoseconds. A *reading* is what the clock shows, counted from the start of the execution.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct NodeClock {
-    /// How far the date is ahead. A monotonic clock has no skew, since no program can compare it between machines.
+    /// How far `SystemTime` is ahead on this host. `Instant` has no skew, because programs cannot compare it between machines.
     pub(crate) skew: u64,
     /// By how many parts per million the clock runs fast, and since which virtual time.
     drift: u32,
@@ -37,12 +37,12 @@ impl NodeClock {
         MILLION + u128::from(self.drift)
     }
 
-    /// The `duration` that this clock measures in so much virtual `time`.
+    /// Converts a span of virtual `time` to the duration that this clock measures for that span.
     pub(crate) fn measured(self, time: u64) -> u64 {
         if self.drift == 0 { time } else { (u128::from(time) * self.rate() / MILLION).min(NEVER.into()) as u64 }
     }
 
-    /// The virtual time in which this clock measures `duration`.
+    /// Converts a `duration` on this clock to a span of virtual time.
     pub(crate) fn virtual_duration(self, duration: u64) -> u64 {
         if self.drift == 0 { duration } else { (u128::from(duration) * MILLION).div_ceil(self.rate()) as u64 }
     }

@@ -52,7 +52,7 @@ named! {
 }
 
 impl Disruption {
-    /// The budget that it spends. One that spends none is part of the incident's *environment*.
+    /// The kind of fault whose budget this disruption spends. `None` marks a part of the incident's *environment*, such as latency.
     pub fn fault(self) -> Option<Fault> {
         Some(match self {
             Self::Drop | Self::NoAnswer | Self::LostWrite | Self::FailedLookup => Fault::Drop,
@@ -67,7 +67,7 @@ impl Disruption {
         })
     }
 
-    /// Whether the latency of `limit_outages` is its limit.
+    /// Whether this slows down packets or disks. The `latency` argument of `limit_outages` limits both.
     pub fn is_slowness(self) -> bool {
         matches!(self, Self::Latency | Self::SlowDisks)
     }

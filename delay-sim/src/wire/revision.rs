@@ -82,10 +82,10 @@ pub enum Rule {
     LateChildren,
     /// An execution ends soon after the panic of a task that nobody can join. Before, it ran to its end or its limit.
     EndAfterPanic,
-    /// TCP retransmits with backoff on a cut link, and gives up in the end. Before, see `kernel/tcp/old_traces.rs`.
+    /// TCP retransmits with backoff on a cut link, and gives up in the end. `kernel/tcp/old_traces.rs` has the older rules.
     Retransmission,
-    /// The closure of `Node::start`, and any task on a node's runtime, runs on that node. Before, the closure ran on the test's
-    /// host, and a task ran on the host that had spawned it.
+    /// The closure of `Node::start` and all tasks on a node's runtime belong to that node, and crash with it. In older traces the
+    /// closure belongs to the test's host, and each task to the host that has spawned it.
     WholeNodes,
     /// The look-up of a node ignores case, finds a node that has not started yet, and can fail as a fault. In older traces it
     /// never fails, and finds only a started node with exactly that name.

@@ -1,7 +1,7 @@
 //! Draws the *environment* of a random incident: latency, slow disks, small buffers, unreachable neighbours and wrong clocks.
 //!
-//! None of these spends a budget. Each incident has only some of them, because one can hide the bugs of another. For example, slow
-//! disks give late messages the time to catch up. This is swarm testing (Groce and others, ISSTA 2012).
+//! None of these conditions counts as a fault. Each incident has only some of them, because one condition can hide a bug that
+//! another would show.
 
 use crate::{
     scheduler::Scheduler,

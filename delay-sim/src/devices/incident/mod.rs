@@ -35,9 +35,9 @@ fn may_inject(scheduler: &Scheduler, fault: Fault) -> bool {
 pub(crate) struct Injector {
     /// The faults that are still to come, each with the number of calls that it still waits for.
     pending: Vec<(Injection, u32)>,
-    /// The wrong clocks that are still to come.
+    /// The skews and drifts of a saved incident that have not begun yet.
     pending_clocks: Vec<Injection>,
-    /// For which nodes and kinds of wrong clock the sampler has made its choice.
+    /// The pairs of a node and skew or drift for which the sampler has already decided.
     drawn_clocks: BTreeSet<(usize, Disruption)>,
     injected: Vec<Injection>,
     /// The indices of the injected faults whose outages have not ended.

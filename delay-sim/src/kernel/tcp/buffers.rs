@@ -12,7 +12,7 @@ const RECEIVE_BYTES: usize = 128 << 10;
 const SMALL_SEND_BYTES: usize = 16 << 10;
 const SMALL_RECEIVE_BYTES: usize = 64 << 10;
 
-/// Small buffers grow to this fraction of the bytes that the peer has read. That is faster than TCP's slow start.
+/// Small buffers grow to the number of bytes that the peer has read so far, divided by this.
 const GROWTH_DIVISOR: usize = 2;
 
 impl Socket {

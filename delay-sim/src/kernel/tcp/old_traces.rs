@@ -1,6 +1,7 @@
 //! How connections behave on a broken link in traces from before [`Rule::Retransmission`](crate::wire::Rule::Retransmission).
 //!
-//! A cut holds back segments and releases them as soon as it heals. Only a power cut makes a connection time out.
+//! In those traces, a partition queues TCP segments and delivers them as soon as it heals, without any backoff. An established
+//! connection times out only if it has keepalive and its peer has lost power.
 
 use super::{Buffers, Connection, Due, SECOND, State, retransmission::KeepaliveOptions};
 

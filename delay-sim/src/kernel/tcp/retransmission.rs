@@ -4,7 +4,7 @@
 //! next retransmission or probe, as on Linux. The numbers are the defaults of Linux 6.5 and later, and the test `links` of
 //! `cargo-delay/tests/unchanged` compares them with the real kernel.
 //!
-//! A connection has a timer only while its link is cut or its peer is gone. Probes on a working link would change nothing, and
+//! A connection starts a timer only when its link is cut or its peer is gone. Probes on a working link would change nothing, and
 //! they would keep a deadlocked test running for ever.
 
 use super::{Buffers, Connection, Due, SECOND, Segment, Socket, State};
@@ -43,7 +43,7 @@ struct Backoff {
     /// When the oldest unacknowledged segment was sent.
     since: u64,
     expiries: u32,
-    /// How many segments have reached the peer, whose acknowledgements were lost.
+    /// How many segments have reached the peer without an acknowledgement coming back.
     delivered: u32,
 }
 
@@ -249,7 +249,7 @@ impl Connection<'_> {
         } else if let Some(KeepaliveOptions { idle, .. }) = KeepaliveOptions::of(self.me())
             && self.stream().timer.is_none()
         {
-            // Until now, each probe would have been answered.
+            // The link has worked until now, so count the silence from the last probe that Linux would have sent.
             let (now, stream) = (self.kernel.now, self.stream());
             stream.last_heard = now - (now - stream.last_heard) % idle;
             let due = stream.last_heard + idle;

@@ -1,7 +1,10 @@
-//! The way of a segment from one end of a connection to the other, and how a connection ends.
+//! Delivers TCP segments from one end of a connection to the other, and ends connections.
 //!
-//! A segment passes up to three stages. It waits at its sender while the link is cut (`retransmission.rs`). The network holds it
-//! while the test or the schedule says so. Then it travels for the latency of the link.
+//! A segment can be delayed in three places, in this order:
+//!
+//! 1. in `unsent`, until a retransmission gets through a link that was cut (`retransmission.rs`);
+//! 2. in `held`, during `Node::hold_messages_to` or while the schedule delays a request to a real server;
+//! 3. in flight, for the latency of the link.
 
 use super::{ANY, Connection, Due, Fate, IN, Object, Segment, State};
 use crate::kernel::links::{Packet, UNTIL_LIFTED};
