@@ -11,6 +11,10 @@ const BASELINE_OVERTIME: Duration = Duration::from_secs(30);
 /// The same where the budget of the whole run keeps the sum in check.
 const BASELINE_OVERTIME_IN_RUN: Duration = Duration::from_secs(110);
 
+/// With the default budget, the random incidents of a cluster get up to this much time on top of it. What they leave is the only
+/// overtime for its baseline.
+pub(crate) const CLUSTER_INCIDENT_TIME: Duration = Duration::from_secs(30);
+
 /// One execution gets at least this much real time, even if the budget is spent.
 const EXECUTION_TIME_MIN: Duration = Duration::from_secs(2);
 /// One execution gets at most this much real time, unless the user has set a larger budget.
@@ -33,6 +37,7 @@ pub(crate) const SIDE_SEARCH_SHARE: u32 = 6;
 
 /// The limits and the seed of one test.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub struct Budget {
     /// The time that the user has given the test.
     pub time: Option<Duration>,
@@ -42,8 +47,14 @@ pub struct Budget {
     pub spent: Duration,
     /// The time for races of requests and at the sizes of a list, which comes on top of the default budget.
     pub extra: Duration,
+    /// The test has nodes and random incidents.
+    pub is_cluster: bool,
+    /// The part of `time` that is kept for later incidents, and that the other searches must not use.
+    pub reserved: Duration,
     /// The run gives every test a short first pass. A test with more to do may then ask for another turn.
     pub is_first_pass: bool,
+    /// The test has no fast build, and may stop to ask for one.
+    pub may_ask_for_fast_build: bool,
     /// The number of schedules that the user has asked for, in each search.
     pub samples: Option<u64>,
     pub max_delays: Option<u32>,
@@ -71,7 +82,10 @@ impl Default for Budget {
             run_share: Duration::MAX,
             spent: Duration::ZERO,
             extra: Duration::ZERO,
+            is_cluster: false,
+            reserved: Duration::ZERO,
             is_first_pass: false,
+            may_ask_for_fast_build: false,
             samples: None,
             max_delays: None,
             max_steps: FIRST_STEPS_MAX,
@@ -125,13 +139,14 @@ impl Budget {
 
     /// The time of this pass.
     pub(crate) fn pass_time(&self) -> Duration {
-        self.total_time().saturating_sub(self.spent).min(self.run_share)
+        self.total_time().saturating_sub(self.spent).min(self.run_share).saturating_sub(self.reserved)
     }
 
     /// The time of this pass while the baseline is incomplete.
     pub fn baseline_time(&self) -> Duration {
         let overtime = match self.run_share {
-            _ if !self.is_default() => Duration::ZERO,
+            _ if !self.is_default() => return self.pass_time(),
+            _ if self.is_cluster => CLUSTER_INCIDENT_TIME.saturating_sub(self.extra),
             Duration::MAX => BASELINE_OVERTIME,
             _ => BASELINE_OVERTIME_IN_RUN,
         };

@@ -38,6 +38,12 @@ pub trait Runner {
     /// The test's budget has grown, so whoever watches its time has to start counting again.
     fn renew_deadline(&self) {}
 
+    /// Tells the user at once that `execution` has failed, before it is minimised. `panic` is the code address of its first
+    /// unexpected panic, and `origin` says how the search has found it.
+    fn announce_failure(&self, _execution: &Execution, _panic: Option<u32>, _origin: &str) -> io::Result<()> {
+        Ok(())
+    }
+
     /// How a narrated `execution` fails, in words that outlast edits. The `expected` panics are those of a passing execution.
     fn symptom(&self, execution: &Execution, _expected: &[u32]) -> io::Result<String> {
         Ok(execution.returned_error().unwrap_or_default())

@@ -218,7 +218,7 @@ impl Execution {
     }
 
     /// The `requested` schedule, with the incident or the deviations of a sweep that took place.
-    pub(crate) fn resolved(&self, requested: &Schedule) -> Schedule {
+    pub fn resolved(&self, requested: &Schedule) -> Schedule {
         if let Some(incident) = self.facts.get(&Fact::Incident) {
             let settings = Settings { incident: incident.parse().ok(), ..requested.settings.clone() };
             return Schedule { settings, draw: None, ..requested.clone() };

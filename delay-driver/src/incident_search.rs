@@ -1,6 +1,11 @@
 //! The first search of a test that allows faults on its network or its nodes, or states their latency: random incidents.
+//!
+//! Incidents find most bugs of a *cluster*, which is such a test with nodes. So they get most of its time, and its other searches
+//! stop when their part is used up, even if their baseline is incomplete.
 
 use crate::{
+    allowance,
+    budget::{Budget, CLUSTER_INCIDENT_TIME},
     driver::{Driver, Runner},
     execution::Outcome,
     random_incidents::{Incidents, applies},
@@ -12,12 +17,24 @@ use delay_formats::numbers::count;
 use delay_sim::wire::Fact;
 use std::time::Duration;
 
-/// With the default budget, incidents get up to this much time on top of it. In a test with nodes they may also use half of the budget.
+/// With the default budget, the incidents of a test without nodes get up to this much time on top of it. Those of a cluster go
+/// beyond their required number only within this time.
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
 
-/// Searches random incidents. Of a budget that the user has set, they get a quarter before the baseline and most of the rest after it.
+/// The other searches of a cluster get one part in this many of a budget that the user has set.
+const OTHER_SEARCHES_DIVISOR: u32 = 8;
+
+/// Incidents do this much work in the ordinary build, which takes a few seconds, before the test asks for a fast build.
+const TRIAL_WORK: u64 = 4_000_000;
+
+/// A fast build pays for a number of incidents that needs this much work, or for a budget that is at least this long.
+const FAST_BUILD_WORK_MIN: u64 = 30_000_000;
+const FAST_BUILD_TIME_MIN: Duration = Duration::from_secs(10);
+
+/// Searches random incidents. With a budget that the user has set, they run both before and after the baseline.
 pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
     let is_default = driver.budget.is_default();
+    let reserved = std::mem::take(&mut driver.budget.reserved);
     let is_over = is_default && pass == Pass::Second || survey.has_outage_risk();
     if is_over || !applies(&survey.first) || driver.budget.max_delays == Some(0) {
         return Ok(());
@@ -26,23 +43,38 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pa
         survey.incidents = Incidents::measure(driver, &survey.default.settings)?;
     }
     let Some(mut incidents) = survey.incidents.take() else { return Ok(()) };
+    let is_cluster = survey.first.has(Fact::HasNodes);
     let (before, began) = (driver.budget.extra, driver.runner.elapsed());
-    driver.budget.extra += DEFAULT_TIME;
-    let quarters = match pass {
-        // Nodes have more kinds of faults and environments, so their incidents need more samples to meet each combination.
-        Pass::First if is_default && survey.first.has(Fact::HasNodes) => 3,
-        Pass::First if is_default => 2,
-        Pass::First => 1,
-        Pass::Second => 3,
+    driver.budget.is_cluster = is_cluster;
+    driver.budget.extra += if is_cluster { CLUSTER_INCIDENT_TIME } else { DEFAULT_TIME };
+    let left = driver.time_left();
+    let for_cluster = left.saturating_sub(left / OTHER_SEARCHES_DIVISOR);
+    let share = match pass {
+        Pass::First if is_cluster && is_default => left / 4 * 3,
+        Pass::First if is_cluster && driver.budget.time.is_some() => for_cluster.min(CLUSTER_INCIDENT_TIME),
+        Pass::First if is_default => left / 2,
+        Pass::First => left / 4,
+        Pass::Second if is_cluster && driver.budget.time.is_some() => reserved.min(left),
+        Pass::Second => left / 4 * 3,
     };
-    let share = driver.time_left() / 4 * quarters;
     let result = search(&mut incidents, driver, survey, began.saturating_add(share));
-    // The other searches get back the time of the incidents and of minimising, except for the part that came from their budget.
-    let used = driver.runner.elapsed().saturating_sub(began);
-    driver.budget.extra = before + used.saturating_sub(used.min(share).saturating_sub(DEFAULT_TIME));
+    // With the default budget, the time of the incidents and of minimising is not taken from the other searches.
+    driver.budget.extra = before + driver.runner.elapsed().saturating_sub(began);
+    let goes_on = result.is_ok() && !survey.has_outage_risk() && !incidents.is_done(driver, Duration::ZERO);
+    if goes_on && pass == Pass::First && is_cluster && driver.budget.time.is_some() {
+        driver.budget.reserved = for_cluster.saturating_sub(share);
+    }
     driver.runner.renew_deadline();
     survey.incidents = Some(incidents);
     result
+}
+
+/// Whether the rest of the `incidents` would take so long that a fast build of the test is worth its compile time.
+fn fast_build_pays(incidents: &Incidents, budget: &Budget) -> bool {
+    let work_each = incidents.work / incidents.samples.max(1);
+    let has_much_work = budget.time.is_some() && budget.samples.is_none()
+        || work_each.saturating_mul(incidents.required(budget)) >= FAST_BUILD_WORK_MIN;
+    incidents.work >= TRIAL_WORK && has_much_work && budget.time.is_none_or(|time| time >= FAST_BUILD_TIME_MIN)
 }
 
 /// Takes samples until the runner's clock reaches the `deadline`.
@@ -52,27 +84,40 @@ fn search<R: Runner>(
     survey: &mut Survey,
     deadline: Duration,
 ) -> Result<(), Stop> {
-    while !incidents.is_done(driver) && driver.runner.elapsed() < deadline && !driver.runner.is_interrupted() {
+    let time_for_more = driver.runner.elapsed().saturating_add(DEFAULT_TIME);
+    while let now = driver.runner.elapsed()
+        && now < deadline
+        && !incidents.is_done(driver, time_for_more.saturating_sub(now))
+        && !driver.runner.is_interrupted()
+    {
+        // The test begins anew after the build, and would lose its findings.
+        let may_ask = driver.budget.may_ask_for_fast_build && survey.risks.is_empty() && !driver.has_known_failures();
+        if may_ask && driver.budget.is_cluster && fast_build_pays(incidents, &driver.budget) {
+            return Err(Stop::NeedsFastBuild);
+        }
         incidents.settings = survey.without_known_risks(&incidents.settings);
         let (budget, limits) = (driver.budget, driver.budget.limits(driver.time_left()));
         let upcoming = |ahead| incidents.sample(&budget, budget.incident_number(incidents.samples + ahead));
         driver.runner.run_ahead(&upcoming, limits);
         let requested = upcoming(0);
         let execution = driver.run(&requested, limits)?;
+        // The end of the budget may cut the last sample short.
+        if execution.has(Fact::TimedOut) && driver.time_left().is_zero() {
+            break;
+        }
         incidents.samples += 1;
+        incidents.work += allowance::work(&execution);
         driver.faults.add(&execution);
         if driver.is_new_failure(&requested, &execution)? {
-            driver.check_default(&survey.default)?;
             let origin = format!("found after {}", count(incidents.samples, "random incident"));
+            driver.runner.announce_failure(&execution, execution.first_panic(&driver.expected_panics()), &origin)?;
+            driver.check_default(&survey.default)?;
             survey.classify(driver, &execution.resolved(&requested), &execution, &origin)?;
             // The other searches go on with the milder faults.
             if survey.has_outage_risk() {
                 break;
             }
-        // The end of the budget may cut the last sample short.
-        } else if let Outcome::Unknown(why) = &execution.outcome
-            && !(execution.has(Fact::TimedOut) && driver.time_left().is_zero())
-        {
+        } else if let Outcome::Unknown(why) = &execution.outcome {
             let can_fail_the_run = !execution.has(Fact::HasUnstatedOutage) || survey.is_denied(Risk::Outages);
             *incidents.unknown.entry(why.clone()).or_default() |= can_fail_the_run;
         }

@@ -10,11 +10,14 @@ use crate::{
     execution::Execution,
 };
 use delay_sim::wire::{Draw, Explorer, Fact, Incident, Sample, Scale, Schedule, Settings, mix};
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, time::Duration};
 
 /// A default search takes this many samples for each call at which a fault can come, and at least [`SAMPLES_MIN`].
 const SAMPLES_PER_CALL: u64 = 64;
 const SAMPLES_MIN: u64 = 512;
+
+/// A cluster has too many calls for that. Its default search requires at most this many samples, and takes more if they are quick.
+const CLUSTER_SAMPLES: u64 = 1_000;
 
 /// The outages of a sample end once it has taken this share of the work of an execution without faults.
 const LENGTH_PERCENT: u64 = 150;
@@ -31,6 +34,8 @@ pub(crate) struct Incidents {
     /// The work of an execution without faults.
     usual_work: u64,
     pub(crate) samples: u64,
+    /// The work of all samples so far.
+    pub(crate) work: u64,
     /// The reasons why some executions had no verdict, and whether a failure of one of those would have failed the run.
     pub(crate) unknown: BTreeMap<String, bool>,
 }
@@ -48,6 +53,7 @@ impl Incidents {
             scale,
             usual_work,
             samples: 0,
+            work: 0,
             unknown,
         }))
     }
@@ -70,12 +76,31 @@ impl Incidents {
         Schedule { draw, ..Schedule::new(Settings { explorer, ..self.settings.clone() }, lot >> u32::BITS, Vec::new()) }
     }
 
-    pub(crate) fn is_done<R: Runner>(&self, driver: &Driver<R>) -> bool {
-        let usual = SAMPLES_MIN.max(SAMPLES_PER_CALL * u64::from(self.scale.calls));
-        let next = driver.budget.incident_number(self.samples);
-        let has_enough = next > usual && driver.budget.is_default() && driver.conditions.have_all_held();
-        driver.budget.samples.map_or(has_enough, |samples| next > samples)
+    fn usual(&self) -> u64 {
+        SAMPLES_MIN.max(SAMPLES_PER_CALL * u64::from(self.scale.calls))
     }
+
+    /// How many samples all shards together should take. A search that ends with fewer has run out of time.
+    pub(crate) fn required(&self, budget: &Budget) -> u64 {
+        budget.samples.unwrap_or(if budget.is_cluster { self.usual().min(CLUSTER_SAMPLES) } else { self.usual() })
+    }
+
+    pub(crate) fn has_required(&self, budget: &Budget) -> bool {
+        budget.incident_number(self.samples) > self.required(budget)
+    }
+
+    /// Whether to stop. A default search goes beyond its required samples while it has `spare_time`.
+    pub(crate) fn is_done<R: Runner>(&self, driver: &Driver<R>, spare_time: Duration) -> bool {
+        let budget = &driver.budget;
+        let wants_more = !spare_time.is_zero() && budget.incident_number(self.samples) <= self.usual();
+        let has_enough = budget.is_default() && !wants_more && driver.conditions.have_all_held();
+        self.has_required(budget) && (budget.samples.is_some() || has_enough)
+    }
+}
+
+/// Whether a test whose default execution is `first` has nodes and incidents. Such a test spends most of its time on incidents.
+pub fn is_cluster(first: &Execution) -> bool {
+    first.has(Fact::HasNodes) && applies(first)
 }
 
 /// Whether a test whose default execution is `first` may have incidents. The clock of a real server would not follow their outages.

@@ -1,6 +1,7 @@
 //! What is said of a test that has no failure: how far its searches reach, and what they leave open.
 //!
-//! Invariant: the statement has a doubt unless every search that applies to the test has completed its baseline.
+//! Invariant: the statement has a doubt unless every search that applies to the test has completed its baseline. A cluster is the
+//! exception: it passes on its random incidents, and its claim says that the baseline is partial.
 
 use crate::{
     budget::Budget,
@@ -38,6 +39,12 @@ const ONE_THREAD: &str =
 
 const LEAPT: &str = "past --max-steps the clock was set forward, and no task was delayed";
 
+const FEW_INCIDENTS: &str = "the time ran out after few incidents, so rare failures are easily missed; \
+                             give the test more time with --budget, or ask for a number of incidents with --samples";
+
+const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, so single delays and faults were tried at only some places; \
+                                -v has the numbers, and a larger --budget tries more";
+
 /// Separates the clauses of a summary. The most important clause comes first, so a narrow line can leave out the last ones.
 pub const CLAUSE_SEPARATOR: &str = "; ";
 
@@ -51,6 +58,8 @@ pub struct Statement {
     claim: String,
     /// The limits of that claim.
     gaps: Vec<String>,
+    /// The test is a cluster whose other searches have used up their time before their baseline was complete.
+    has_partial_baseline: bool,
     /// How many failing schedules were set aside, if any.
     set_aside: Option<String>,
     /// The numbers of each search, and remarks.
@@ -69,8 +78,9 @@ impl Statement {
         title: impl FnOnce(&Schedule) -> io::Result<String>,
     ) -> io::Result<Self> {
         let mut statement = Self {
-            claim: claim(survey, conditions, set_aside),
-            gaps: gaps(survey, set_aside),
+            claim: claim(survey, budget, conditions, set_aside),
+            gaps: gaps(survey, budget, set_aside),
+            has_partial_baseline: has_partial_baseline(survey, budget),
             set_aside: set_aside.summary(),
             lines: vec![headline(survey)],
             doubts: Vec::new(),
@@ -82,6 +92,7 @@ impl Statement {
                 .push(format!("(the test needs a single thread: on several threads every schedule ends with {title})"));
         }
         statement.lines.extend(survey.incidents.as_ref().map(|it| count(it.samples, "random incident")));
+        statement.lines.extend(has_few_incidents(survey, budget).then(|| FEW_INCIDENTS.to_owned()));
         statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
         statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
         statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
@@ -135,7 +146,8 @@ impl Statement {
     /// The same for a test that has a risk, of which no pass is claimed.
     pub fn summary_beside_risk(&self) -> String {
         let work = self.claim.split(CLAUSE_SEPARATOR).flat_map(|clause| clause.split(", ")).next().unwrap_or_default();
-        let complete = || format!("apart from that, the baseline is complete ({work})");
+        let extent = if self.has_partial_baseline { "partial" } else { "complete" };
+        let complete = || format!("apart from that, the baseline is {extent} ({work})");
         let baseline = self.doubts.first().map_or_else(complete, |doubt| format!("inconclusive: {doubt}"));
         [baseline].into_iter().chain(self.set_aside.clone()).collect::<Vec<_>>().join(CLAUSE_SEPARATOR)
     }
@@ -173,7 +185,8 @@ impl Statement {
         let yields = survey.yields.iter().map(|it| (it, "with forced yields, ", survey.is_denied(Risk::Yields)));
         for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late).chain(yields) {
             let missing = missing_baseline(searched.sampler.coverage());
-            self.doubts.extend(missing.map(|missing| format!("{condition}{missing} (see {option})")));
+            let texts = if self.has_partial_baseline { &mut self.lines } else { &mut self.doubts };
+            texts.extend(missing.map(|missing| format!("{condition}{missing} (see {option})")));
             // A schedule without a verdict matters only where its failure would have failed the run.
             let texts = if can_fail_the_run { &mut self.doubts } else { &mut self.lines };
             for why in &searched.unknown {
@@ -192,6 +205,16 @@ impl Statement {
             self.doubts.push("delays were tried only in the first million operations of an execution".to_owned());
         }
     }
+}
+
+fn has_partial_baseline(survey: &Survey, budget: &Budget) -> bool {
+    budget.is_cluster && !survey.has_baseline() && survey.incidents.as_ref().is_some_and(|it| it.samples > 0)
+}
+
+/// Whether the time has ended the incidents of a cluster before their required number.
+fn has_few_incidents(survey: &Survey, budget: &Budget) -> bool {
+    let are_few = survey.incidents.as_ref().is_some_and(|it| !it.has_required(budget));
+    budget.is_cluster && are_few && !survey.has_outage_risk()
 }
 
 /// How many places the baseline has.
@@ -220,11 +243,17 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
 }
 
 /// The summary of a pass: the number of schedules, and what was exhaustive.
-fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> String {
+fn claim(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside: &SetAside) -> String {
     let incidents = survey.incidents.as_ref();
-    let schedules: u64 = survey.searches().map(Searched::schedules).chain(incidents.map(|it| it.samples)).sum();
+    let others: u64 = survey.searches().map(Searched::schedules).sum();
+    let schedules = others + incidents.map_or(0, |it| it.samples);
     // Without any search, the default schedule has still run.
-    let (total, mut races) = (count(schedules.max(1) + survey.races.schedules, "schedule"), survey.races.claims.iter());
+    let (others, mut races) = (others.max(1) + survey.races.schedules, survey.races.claims.iter());
+    let only = if has_few_incidents(survey, budget) { "only " } else { "" };
+    let total = match incidents {
+        Some(it) => format!("{only}{} and {}", count(it.samples, "incident"), count(others, "other schedule")),
+        None => count(others, "schedule"),
+    };
     // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
     let mut counts = vec![races.next().map_or(total.clone(), |race| format!("{race} in {total}"))];
     // In a cluster, the single crashes are only a small part of the faults.
@@ -235,6 +264,10 @@ fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> Stri
     clauses.extend(races.cloned());
     // The remaining clauses would describe only the serial runs of the test.
     if survey.races.schedules > 0 {
+        return clauses.join(CLAUSE_SEPARATOR);
+    }
+    if has_partial_baseline(survey, budget) {
+        clauses.push("single delays and faults at only some places".to_owned());
         return clauses.join(CLAUSE_SEPARATOR);
     }
     clauses.extend(is_sequential(survey).then(|| SEQUENTIAL.to_owned()));
@@ -258,10 +291,12 @@ fn claim(survey: &Survey, conditions: &Conditions, set_aside: &SetAside) -> Stri
 }
 
 /// The limits of a pass. Unlike its clauses, none of these is ever left out.
-fn gaps(survey: &Survey, set_aside: &SetAside) -> Vec<String> {
+fn gaps(survey: &Survey, budget: &Budget, set_aside: &SetAside) -> Vec<String> {
     let has_unknown =
         survey.searches().any(|it| !it.unknown.is_empty()) || survey.incidents.iter().any(|it| !it.unknown.is_empty());
     let gaps = [
+        (has_few_incidents(survey, budget), FEW_INCIDENTS),
+        (has_partial_baseline(survey, budget), PARTIAL_BASELINE),
         (lacks_multi_thread_runtime(survey), ONE_THREAD),
         (has_unknown, "some schedules neither passed nor failed; -v says why"),
         (survey.first.has(Fact::HasLeapt), LEAPT),

@@ -38,6 +38,8 @@ pub enum Stop {
     FailsInRealTime(Box<Schedule>, Rc<Execution>),
     /// The default schedule has run out of time in a first pass, and the second pass may have more.
     Postponed,
+    /// The incidents of a cluster need so much work that a fast build of the test pays.
+    NeedsFastBuild,
     /// The runner has failed.
     Error(io::Error),
 }

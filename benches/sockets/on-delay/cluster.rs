@@ -1,4 +1,4 @@
-//! The cluster as an unchanged test. Without the variable `LIMIT_OUTAGES`, the command of release 0.4 can run it too.
+//! The cluster as an unchanged test.
 
 #[path = "../case.rs"]
 mod case;

@@ -53,12 +53,17 @@ pub(crate) fn required_analysis() -> Option<OsString> {
     (llvm >= 22).then(|| "-Cpasses=require<libcall-lowering-info>".into())
 }
 
+/// [`TSAN_PASSES`] as a part of a longer pipeline.
+pub(crate) fn hook_passes() -> String {
+    TSAN_PASSES.trim_start_matches("-Cpasses=").replace(' ', ",")
+}
+
 /// A short pipeline in place of LLVM's usual one, with `more` passes for each function.
 ///
 /// - The hooks are inserted first, so the program calls the same hooks in the same order as without optimisation.
 /// - No pass infers attributes, makes tail calls, merges calls or unrolls loops.
 pub(crate) fn optimising_passes(more: &[&str]) -> String {
-    let tsan = TSAN_PASSES.trim_start_matches("-Cpasses=").replace(' ', ",");
+    let tsan = hook_passes();
     let simplify: Vec<&str> = [SIMPLIFY].into_iter().chain(more.iter().flat_map(|passes| [passes, SIMPLIFY])).collect();
     let simplify = simplify.join(",");
     format!(

@@ -193,7 +193,7 @@ fn test_binary(
 }
 
 /// nextest's name for a binary, the same in its output and in ours.
-fn binary_id(package: &str, target: &str, kinds: &[TargetKind]) -> String {
+pub(crate) fn binary_id(package: &str, target: &str, kinds: &[TargetKind]) -> String {
     let is_any = |wanted: &[TargetKind]| kinds.iter().any(|kind| wanted.contains(kind));
     if is_any(&[TargetKind::Test]) {
         format!("{package}::{target}")

@@ -26,6 +26,9 @@ pub(crate) struct CargoArgs {
     /// The tests are built for a debugger.
     #[arg(skip)]
     pub(crate) is_debugged: bool,
+    /// The ids of the binaries that need a fast build for their random incidents.
+    #[arg(skip)]
+    pub(crate) fast_binaries: Vec<String>,
     #[command(flatten)]
     pub(crate) packages: PackageArgs,
     #[command(flatten)]
@@ -267,6 +270,7 @@ impl CargoArgs {
             tokio: _,
             unwatched: _,
             is_debugged: _,
+            fast_binaries: _,
             packages: _,
             targets,
             features,
@@ -293,6 +297,7 @@ impl CargoArgs {
             tokio: _,
             unwatched,
             is_debugged: _,
+            fast_binaries: _,
             packages,
             targets,
             features,

@@ -129,17 +129,24 @@ fn run_plans(
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
     let rebuild = |slow| {
+        let mut cargo = cargo.clone();
         let what = match slow {
             Slow::Model => {
                 optimise::request(workspace)?;
                 "the search, because the tests take long and the profile sets no `opt-level`".to_owned()
             }
-            Slow::Dependencies(crates) => format!("{}, where tests spend their time", crates.join(", ")),
+            Slow::Unchanged { crates, binaries } => {
+                let parts = [(&crates, ", where tests spend their time"), (&binaries, " for random incidents")];
+                let parts = parts.iter().filter(|(names, _)| !names.is_empty());
+                let what: Vec<String> = parts.map(|(names, why)| names.join(", ") + why).collect();
+                cargo.fast_binaries = binaries;
+                what.join(", and ")
+            }
         };
         if !output.quiet {
             say(&[format!("  Optimising {what}; this can take minutes, and later runs keep this build")])?;
         }
-        Ok(find_tests(workspace, cargo, output)?.tests)
+        Ok(find_tests(workspace, &cargo, output)?.tests)
     };
     let is_bounded =
         budget(search, &workspace.config).or(search.samples).is_some() || is_set(SAMPLES.name, &workspace.config);

@@ -79,6 +79,10 @@ impl<'a, W: Write> Report<'a, W> {
                 let Self { tests, terminal, meter, .. } = self;
                 meter.hidden(|| terminal.ended(&tests[index], &run)).map_err(Error::Output)?;
             }
+            RunEvent::Failing(index, failing) => {
+                let Self { tests, terminal, meter, .. } = self;
+                meter.hidden(|| terminal.minimising(&tests[index], &failing)).map_err(Error::Output)?;
+            }
             RunEvent::Postponed(index) => drop(self.running.remove(&index)),
             RunEvent::Rebuilding => self.meter.end(),
             RunEvent::Rebuilt(time) => {

@@ -19,7 +19,7 @@ use anstyle::Style;
 use console::{Term, measure_text_width, truncate_str};
 use delay_driver::statement::CLAUSE_SEPARATOR;
 use delay_formats::{
-    protocol::{Finding, Finished, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
+    protocol::{Failing, Finding, Finished, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
     trace::wrap::wrap,
 };
 use std::{
@@ -93,6 +93,15 @@ impl<W: Write> Terminal<W> {
     /// Where a long test is.
     pub(crate) fn running(&mut self, line: &str) -> io::Result<()> {
         writeln!(self.out, "{} {}", label("Running", GOOD), truncate_str(line, COLUMNS - INDENT.len(), ".."))
+    }
+
+    /// A failure whose report is still to come.
+    pub(crate) fn minimising(&mut self, test: &Test, Failing { text, elapsed_ms }: &Failing) -> io::Result<()> {
+        if self.verbosity == Verbosity::Quiet {
+            return Ok(());
+        }
+        let (label, time) = (label("Minimising", WARNING), time(Duration::from_millis(*elapsed_ms)));
+        writeln!(self.out, "{label} {time} {}: {}", name(test), without_workflow_commands(&printable(text)))
     }
 
     /// How a test ended: its line, what it covers, what it found, what it printed.

@@ -25,7 +25,7 @@ use crate::{
     },
     suite::discover::Test,
 };
-use delay_formats::protocol::{Command as Request, EVENTS_ENV, Overrides, Progress, REQUEST_ENV};
+use delay_formats::protocol::{Command as Request, EVENTS_ENV, Failing, Overrides, Progress, REQUEST_ENV};
 use std::{
     fs::{self, File},
     io::{self, Read as _},
@@ -98,6 +98,8 @@ pub(crate) enum RunEvent {
     Started(usize),
     /// A test got on.
     Progress(usize, Progress),
+    /// A test has found a failure, and is minimising it.
+    Failing(usize, Failing),
     /// A test has had a first look, and goes on later.
     Postponed(usize),
     /// A test ended.
@@ -215,12 +217,20 @@ fn work(
         };
         let request = delay_formats::protocol::Request::new(plan.request.clone(), overrides);
         let files = Files::new(scratch, index);
-        let on_progress = |progress| tell(Ok(RunEvent::Progress(index, progress)));
+        let on_news = |story: &mut Story, progress: Option<Progress>| {
+            let failing = story.failing.take().map(|failing| RunEvent::Failing(index, failing));
+            progress
+                .map(|progress| RunEvent::Progress(index, progress))
+                .into_iter()
+                .chain(failing)
+                .map(Ok)
+                .for_each(tell);
+        };
         let cutoff = plan.cutoff.filter(|_| test.unchanged.is_none());
         match request
             .save(&files.request)
             .map_err(Error::from)
-            .and_then(|()| execute(test, &files, control, cutoff, &on_progress))
+            .and_then(|()| execute(test, &files, control, cutoff, &on_news))
         {
             Ok(run) => {
                 let is_fatal = plan.on_failure == OnFailure::Stop && !run.status().is_success();
@@ -254,13 +264,13 @@ impl Files {
     }
 }
 
-/// Runs one test to its end.
+/// Runs one test to its end. `on_news` is called after each look at its events, with the latest progress if there were any.
 fn execute(
     test: &Test,
     files: &Files,
     control: &Control<'_>,
     cutoff: Option<Instant>,
-    on_progress: &dyn Fn(Progress),
+    on_news: &dyn Fn(&mut Story, Option<Progress>),
 ) -> Result<TestRun, Error> {
     let unusable = |error| Error::File { path: files.events.clone(), error };
     File::create(&files.events).map_err(unusable)?;
@@ -274,9 +284,8 @@ fn execute(
     let mut is_cut_off = false;
     let (status, excess) = loop {
         output.wait(POLL);
-        if let Some(progress) = events.read(&mut story).map_err(unusable)? {
-            on_progress(progress);
-        }
+        let progress = events.read(&mut story).map_err(unusable)?;
+        on_news(&mut story, progress);
         if let Some(status) = child.try_wait().map_err(failed)? {
             break (status, None);
         }
@@ -291,6 +300,7 @@ fn execute(
     drop(watchdog);
     output.wait(LEAK);
     events.read(&mut story).map_err(unusable)?;
+    on_news(&mut story, None);
     let (end, leave) = match (stop.since, excess) {
         (Some(_), _) => (end(status), Leave::Stopped),
         (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),

@@ -8,8 +8,8 @@ use delay_formats::{
     memory::KILLED,
     numbers::grouped,
     protocol::{
-        Envelope, ErrorKind, Event, Finding, Finished, Pairs, Pin, Progress, Reach, Replayed, SetAside, Terms, VERSION,
-        Verdict, covered::Stop,
+        Envelope, ErrorKind, Event, Failing, Finding, Finished, Pairs, Pin, Progress, Reach, Replayed, SetAside, Terms,
+        VERSION, Verdict, covered::Stop,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -43,8 +43,12 @@ pub(crate) struct Story {
     pub(crate) notes: Vec<String>,
     /// What the test reached, with `--reach`.
     pub(crate) reach: Option<Reach>,
+    /// The latest failure that is being minimised, until the runner has passed it on.
+    pub(crate) failing: Option<Failing>,
     /// It wants another turn.
     pub(crate) is_postponed: bool,
+    /// It wants a fast build of its binary before that turn.
+    pub(crate) needs_fast_build: bool,
     /// By the title of a finding, the key that findings with the same cause share.
     pub(crate) causes: BTreeMap<String, String>,
     /// The names of the findings that `--accept-risks` writes for it.
@@ -113,6 +117,8 @@ impl Story {
             Event::Note { text } => push_bounded(&mut self.notes, text),
             Event::Reach(reach) => self.reach = Some(reach),
             Event::Postponed => self.is_postponed = true,
+            Event::Failing(failing) => self.failing = Some(failing),
+            Event::NeedsFastBuild => self.needs_fast_build = true,
             Event::Cause { title, key } => drop(self.causes.insert(title, key)),
             Event::Risk { name } => drop(self.risks.insert(name)),
             Event::Accepted { name, is_found } => drop(self.accepted.insert(name, is_found)),

@@ -4,7 +4,7 @@
 //! A delay test is postponed if the provisional build is too slow for it. That result is never reported, and the test gets its whole
 //! budget again.
 //!
-//! An unchanged test postpones itself to have a dependency optimised, or to let the other tests run their baselines first. Until time
+//! An unchanged test postpones itself to have a dependency optimised or a fast build made, or to let the other tests run their baselines first. Until time
 //! runs short a search is a function of its seed, so starting again loses little.
 
 use super::{
@@ -18,6 +18,7 @@ use crate::{
 };
 use delay_formats::protocol::{ErrorKind, Verdict};
 use std::{
+    collections::BTreeSet,
     ops::ControlFlow,
     time::{Duration, Instant, SystemTime},
 };
@@ -25,7 +26,11 @@ use std::{
 /// The code that has to be optimised before the next round.
 pub(crate) enum Slow {
     Model,
-    Dependencies(Vec<String>),
+    /// Hot crates, and the ids of the binaries that need a fast build.
+    Unchanged {
+        crates: Vec<String>,
+        binaries: Vec<String>,
+    },
 }
 
 /// A test that has not ended.
@@ -130,6 +135,7 @@ fn round(
             RunEvent::Started(at) if entries[at].is_postponed => RunEvent::Quiet,
             RunEvent::Started(at) => RunEvent::Started(entries[at].index),
             RunEvent::Progress(at, progress) => RunEvent::Progress(entries[at].index, progress),
+            RunEvent::Failing(at, failing) => RunEvent::Failing(entries[at].index, failing),
             RunEvent::Ended(at, run) if run.story.is_postponed && !entries[at].is_postponed => {
                 let entry = &mut entries[at];
                 (entry.is_postponed, entry.first_pass) = (true, entry.test.unchanged.is_some().then_some(run));
@@ -152,7 +158,9 @@ fn slow(entries: &[Entry]) -> Option<Slow> {
         return Some(Slow::Model);
     }
     let crates = entries.iter().find_map(|entry| entry.test.unchanged.as_ref()?.optimised.as_ref())?.requested();
-    (!crates.is_empty()).then_some(Slow::Dependencies(crates))
+    let asking = entries.iter().filter(|entry| entry.first_pass.as_ref().is_some_and(|run| run.story.needs_fast_build));
+    let binaries = Vec::from_iter(asking.map(|entry| entry.test.binary.id.clone()).collect::<BTreeSet<_>>());
+    (!crates.is_empty() || !binaries.is_empty()).then_some(Slow::Unchanged { crates, binaries })
 }
 
 /// The tests of a round that `ends` at that time. Those that have not passed yet come first, and do not share their time with the others.

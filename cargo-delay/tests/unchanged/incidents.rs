@@ -80,6 +80,19 @@ async fn pinned_read() {
     }
 }
 
+/// Passes until the link in `FAST_BUILD` exists. Then a lost connection fails it: in both builds, or only in the fast one.
+#[tokio::test(flavor = "multi_thread")]
+async fn waits_for_its_fast_build() {
+    let fast = env::var("FAST_BUILD").unwrap();
+    let may_fail = if has("differ") { env::args().next().unwrap() == fast } else { fs::exists(fast).unwrap() };
+    let [leader, _] = cluster(Fault::Drop).await;
+    for _ in 0..20 {
+        call(leader, 0).await;
+    }
+    let connected = TcpStream::connect((leader, 80)).await.is_ok();
+    assert!(connected || !may_fail, "a connect fails");
+}
+
 async fn store() -> io::Result<()> {
     let path = env::temp_dir().join("log");
     assert!(!fs::read(&path).is_ok_and(|log| log == b"head"), "the entry is gone");

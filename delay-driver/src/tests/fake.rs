@@ -10,8 +10,8 @@ use crate::{
     survey::{Stop, Survey},
 };
 use delay_sim::wire::{
-    Branch, Candidate, Deviation, Effect, Evaluation, Fact, Label, Limits, Relevance, Schedule, Settings, Switch,
-    Taken, Totals, delay,
+    Branch, Candidate, Deviation, Draw, Effect, Evaluation, Fact, Label, Limits, Relevance, Scale, Schedule, Settings,
+    Switch, Taken, Totals, delay,
 };
 use std::{collections::BTreeSet, io, ops::Range, time::Duration};
 
@@ -136,6 +136,8 @@ impl Runner for Fake {
         let conditions =
             (Fact::Conditions, (self.evaluates)(&schedule).iter().map(|it| it.to_string() + "\t").collect());
         let outside_work = (self.outside_work > 0).then(|| (Fact::OutsideWork, self.outside_work.to_string()));
+        let scale = Scale { calls: 100, ..Scale::default() };
+        let scale = (requested.draw == Some(Draw::Measure)).then(|| (Fact::Scale, scale.to_string()));
         let digest = if self.is_deterministic { 0 } else { self.log.len() as u64 };
         let execution = Execution {
             status: if (self.fails)(&schedule, self.log.len()) { FAILED } else { 0 },
@@ -145,6 +147,7 @@ impl Runner for Fake {
                 .chain(branches)
                 .chain([conditions])
                 .chain(outside_work)
+                .chain(scale)
                 .collect(),
             totals: Totals { steps: self.steps, nanoseconds: 0, digest },
             candidates: offers.chain(revealed).map(candidate).collect(),

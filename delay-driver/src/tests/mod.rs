@@ -2,6 +2,7 @@
 
 mod accepted;
 mod alone;
+mod clusters;
 mod conditions;
 mod fake;
 mod faults;

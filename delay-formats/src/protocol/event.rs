@@ -60,6 +60,10 @@ pub enum Event {
     Reach(Reach),
     /// This was a first look, and the test wants another turn. Only cargo-delay's own explorer of unchanged tests sends it.
     Postponed,
+    /// The postponed test wants a fast build of its binary for its random incidents.
+    NeedsFastBuild,
+    /// A random incident has failed, and is now being minimised.
+    Failing(Failing),
     /// What a finding of an unchanged test has in common with those of other tests that have the same cause.
     Cause {
         /// The title of the finding.
@@ -91,6 +95,15 @@ pub enum Event {
     Pairs(Pairs),
     /// The test ended; always the last.
     Finished(Finished),
+}
+
+/// A failure that is not minimised yet. It may turn out to be a risk, or not to repeat.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Failing {
+    /// How the execution ends, and how the search has found it.
+    pub text: String,
+    /// The time of the search until the failure.
+    pub elapsed_ms: u64,
 }
 
 /// The pairs of requests of a test or a run.

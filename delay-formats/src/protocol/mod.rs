@@ -54,8 +54,8 @@ pub mod shard;
 pub use covered::Covered;
 pub use emit::Emitter;
 pub use event::{
-    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, EventError, Finding, Finished, Pairs, Pin, PinVerdict, Progress,
-    ReplayOutcome, Replayed, SetAside, Started, Terms, Verdict,
+    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, EventError, Failing, Finding, Finished, Pairs, Pin, PinVerdict,
+    Progress, ReplayOutcome, Replayed, SetAside, Started, Terms, Verdict,
 };
 pub use reach::{Reach, ReachedLine};
 pub use record::{Kind, Record, RecordError, TestRecord, parse_section};

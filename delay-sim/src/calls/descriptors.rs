@@ -1,8 +1,8 @@
-//! Descriptors of simulated objects: copies, the end of each, and timers.
+//! Descriptors of simulated objects: copies, the end of each, timers and eventfds.
 
 use super::buffers;
 use crate::{
-    kernel::Object,
+    kernel::{Kernel, Object},
     machine::{
         errno::{answer, fail},
         real_time::{nanoseconds, to_timespec},
@@ -38,6 +38,29 @@ impl Descriptor<'_> {
         }
     }
 
+    /// Whether a call with these `MSG_*` flags waits until the descriptor is ready.
+    pub(super) fn is_blocking(&self, flags: i32) -> bool {
+        let kernel = &self.sim.scheduler.kernel;
+        kernel.socket(self.fd).is_none_or(|socket| !kernel.sockets[socket].never_blocks)
+            && descriptor::is_blocking(self.fd, flags)
+    }
+
+    /// The `S_IFMT` bits of the descriptor's mode.
+    pub(super) fn file_type(&self) -> libc::mode_t {
+        match self.sim.scheduler.kernel.object(self.fd) {
+            Some(Object::Socket(_)) => libc::S_IFSOCK,
+            _ => descriptor::status(self.fd).st_mode & libc::S_IFMT,
+        }
+    }
+
+    /// The program is about to change whether the descriptor blocks.
+    fn changes_flags(&mut self) {
+        let kernel = &mut self.sim.scheduler.kernel;
+        if let Some(socket) = kernel.socket(self.fd) {
+            kernel.sockets[socket].never_blocks = false;
+        }
+    }
+
     /// # Safety
     /// `argument` is valid for this `command` of `fcntl`.
     unsafe fn fcntl(&mut self, command: i32, argument: usize) -> i32 {
@@ -48,6 +71,9 @@ impl Descriptor<'_> {
         if matches!(command, libc::F_SETLK | libc::F_SETLKW) {
             self.sim.files.uses_process_lock(self.sim.scheduler, fd);
         }
+        if command == libc::F_SETFL {
+            self.changes_flags();
+        }
         let result = fcntl::real(fd, command, argument);
         if matches!(command, libc::F_DUPFD | libc::F_DUPFD_CLOEXEC) {
             self.sim.files.copied(self.sim.scheduler, fd, result)
@@ -56,14 +82,27 @@ impl Descriptor<'_> {
         }
     }
 
+    /// Reads the eight bytes of a timer or an eventfd.
+    ///
     /// # Safety
     /// The parts of `into` can be written.
-    pub(super) unsafe fn read_timer(&mut self, timer: usize, into: &libc::msghdr) -> isize {
+    pub(super) unsafe fn read_count(
+        &mut self,
+        into: &libc::msghdr,
+        read: impl Fn(&mut Kernel) -> Result<u64, i32>,
+    ) -> isize {
         if buffers::length(into) < size_of::<u64>() {
             return fail(libc::EINVAL);
         }
-        let count = self.retry(libc::POLLIN, 0, |sim| sim.scheduler.kernel_now().read_timer(timer));
+        let count = self.retry(libc::POLLIN, 0, |sim| read(sim.scheduler.kernel_now()));
         answer(count.map(|count| buffers::scatter(&count.to_ne_bytes(), into) as isize))
+    }
+
+    /// Adds the number in `bytes` to a simulated eventfd.
+    pub(super) fn write_counter(&mut self, counter: usize, bytes: &[u8]) -> isize {
+        let Some(amount) = bytes.first_chunk().copied().map(u64::from_ne_bytes) else { return fail(libc::EINVAL) };
+        let result = self.retry(libc::POLLOUT, 0, |sim| sim.scheduler.kernel_now().write_counter(counter, amount));
+        self.sim.delivered_on(self.fd, answer(result.map(|()| size_of::<u64>() as isize)))
     }
 }
 
@@ -75,7 +114,9 @@ fn timer_setting(scheduler: &mut Scheduler, timer: usize) -> itimerspec {
 
 wrap! {
     fn close(sim, fd: i32) -> i32 {
-        match descriptor::status(fd).st_mode & libc::S_IFMT {
+        let file_type = Descriptor { sim, fd }.file_type();
+        let is_real = sim.scheduler.kernel.object(fd).is_none() && !matches!(file_type, libc::S_IFREG | libc::S_IFDIR);
+        match file_type {
             libc::S_IFSOCK | libc::S_IFIFO => _ = sim.before_socket_use(),
             // Only with a lock can others tell.
             _ if sim.files.locks.is_held_by(fd) => sim.before_file_use(),
@@ -84,7 +125,31 @@ wrap! {
         sim.files.locks.close(fd);
         sim.files.owners.remove(&fd);
         sim.scheduler.kernel_now().close(fd);
-        sim.made_room(fd, close::real(fd))
+        sim.made_room(is_real, close::real(fd))
+    }
+
+    // Only mio's and other runtimes' kind of eventfd is simulated. Any other may be meant for a child process.
+    fn eventfd(sim, count: u32, flags: i32) -> i32 {
+        let fd = eventfd::real(count, flags);
+        if flags != libc::EFD_CLOEXEC | libc::EFD_NONBLOCK || !sim.scheduler.is_incident || !sim.scheduler.follows(Rule::SimulatedWakers) {
+            return fd;
+        }
+        let counter = sim.scheduler.kernel.add_counter(count.into());
+        sim.scheduler.kernel.open(fd, counter)
+    }
+
+    // glibc's own versions of these two would bypass `read` and `write`.
+    fn eventfd_read(sim, fd: i32, count: *mut u64) -> i32 {
+        let Some(Object::Counter(_)) = sim.scheduler.kernel.object(fd) else { return eventfd_read::real(fd, count) };
+        Descriptor { sim, fd }.read(&buffers::part(count.cast(), size_of::<u64>()), 1).min(0) as i32
+    }
+
+    fn eventfd_write(sim, fd: i32, amount: u64) -> i32 {
+        let Some(Object::Counter(counter)) = sim.scheduler.kernel.object(fd) else {
+            sim.outside.quiet_epolls.note_real_use();
+            return eventfd_write::real(fd, amount);
+        };
+        Descriptor { sim, fd }.write_counter(counter, &amount.to_ne_bytes()).min(0) as i32
     }
 
     fn dup(sim, fd: i32) -> i32 {
@@ -110,6 +175,9 @@ wrap! {
     fn ioctl(sim, fd: i32, request: c_ulong, argument: *mut i32) -> i32 {
         if CLONE_REQUESTS.contains(&request) {
             sim.files.is_not_modelled(sim.scheduler, "`ioctl` to clone a file");
+        }
+        if request == libc::FIONBIO {
+            Descriptor { sim, fd }.changes_flags();
         }
         match sim.scheduler.kernel.socket(fd).filter(|_| request == libc::FIONREAD) {
             Some(socket) if sim.scheduler.kernel.sockets[socket].is_listening() => fail(libc::EINVAL),
@@ -141,7 +209,7 @@ wrap! {
         let interval = NodeClock::of(sim.scheduler).virtual_duration(nanoseconds(&new.it_interval));
         if let Some(old) = old.as_mut() { *old = timer_setting(sim.scheduler, timer); }
         sim.scheduler.kernel_now().set_timer(timer, deadline, interval);
-        sim.delivered(0)
+        sim.delivered_on(fd, 0)
     }
 
     fn timerfd_gettime(sim, fd: i32, setting: *mut itimerspec) -> i32 {

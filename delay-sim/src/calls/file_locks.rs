@@ -31,7 +31,7 @@ impl Descriptor<'_> {
         if request != LockRequest::Release {
             self.sim.files.locks.hold(fd, inode, host);
         }
-        self.sim.made_room(self.fd, 0)
+        self.sim.made_room(false, 0)
     }
 
     /// `F_OFD_SETLK` and `F_OFD_SETLKW`. Unlike POSIX's older locks, these exclude the threads of one process.

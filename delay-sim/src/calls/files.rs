@@ -6,7 +6,7 @@ use crate::{
     machine::errno::{answer, errno, fail},
     real::{
         descriptor::{self, is_open},
-        files::{At, Operation, descriptor_path, narrate_sync, regular_file, resolve},
+        files::{At, Operation, descriptor_path, narrate_sync, resolve},
     },
     turns::{Sim, incident::Faults},
     wire::Rule,
@@ -199,24 +199,25 @@ impl Descriptor<'_> {
                 Ok(length) => length,
                 Err(errno) => return fail(errno),
             };
-        let Some(file) = self.sim.files.records(self.sim.scheduler).then(|| regular_file(fd)).flatten() else {
-            return call(length);
-        };
-        let flags = flags | descriptor::flags(fd);
+        let status = self.sim.files.records(self.sim.scheduler).then(|| descriptor::status(fd));
+        let Some(status) = status.filter(|it| it.st_mode & libc::S_IFMT == libc::S_IFREG) else { return call(length) };
+        let (file, flags) = ((status.st_dev, status.st_ino), flags | descriptor::flags(fd));
         let (is_synchronous, has_power_cuts) =
             (flags & libc::O_DSYNC != 0, self.sim.scheduler.follows(Rule::PowerCuts));
         if is_synchronous && !has_power_cuts {
             return call(length);
         }
         // On Linux, even `pwrite` appends.
-        let end_of_file = (flags & libc::O_APPEND != 0).then(|| descriptor::status(fd).st_size);
+        let end_of_file = (flags & libc::O_APPEND != 0).then_some(status.st_size);
         let start = end_of_file.or(offset).unwrap_or_else(|| descriptor::position(fd)).max(0) as u64;
         let action = |written: &isize| {
             format!("the write of {written} byte{} at offset {start} to", if *written == 1 { "" } else { "s" })
         };
         let bytes = start..start.saturating_add(length as u64);
         let written =
-            self.sim.files.change_contents(self.sim.scheduler, &descriptor_path(fd), bytes, action, || call(length));
+            self.sim
+                .files
+                .change_file(self.sim.scheduler, (&descriptor_path(fd), file), bytes, action, || call(length));
         if is_synchronous && written > 0 {
             // The write is durable once it has returned, but a crash can still tear it.
             self.sim.crash_point(Before::Sync(Some(file)));

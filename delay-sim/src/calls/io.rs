@@ -15,18 +15,26 @@ const SENDFILE_BYTES_MAX: usize = 16 << 20;
 impl Descriptor<'_> {
     /// # Safety
     /// The arguments are valid for `readv`.
-    unsafe fn read(&mut self, parts: *const iovec, count: i32) -> isize {
+    pub(super) unsafe fn read(&mut self, parts: *const iovec, count: i32) -> isize {
         let fd = self.fd;
-        if let Some(Object::Timer(timer)) = self.sim.scheduler.kernel.object(fd) {
-            return self.read_timer(timer, &buffers::message(parts, count));
+        match self.sim.scheduler.kernel.object(fd) {
+            Some(Object::Timer(timer)) => {
+                return self.read_count(&buffers::message(parts, count), |kernel| kernel.read_timer(timer));
+            }
+            Some(Object::Counter(counter)) => {
+                let result = self.read_count(&buffers::message(parts, count), |kernel| kernel.read_counter(counter));
+                return self.sim.delivered_on(fd, result);
+            }
+            _ => {}
         }
-        match descriptor::status(fd).st_mode & libc::S_IFMT {
+        match self.file_type() {
             libc::S_IFSOCK if buffers::length(&buffers::message(parts, count)) == 0 => return 0,
             libc::S_IFSOCK => return Transfer::begin(self.sim, fd, 0).receive(&mut buffers::message(parts, count)),
             libc::S_IFREG => {
                 if let Err(errno) = self.sim.before_file_read(fd) {
                     return fail(errno);
                 }
+                return self.sim.outside.delivered_rechecking(self.sim.scheduler, libc::readv(fd, parts, count));
             }
             libc::S_IFIFO => {
                 self.sim.before_socket_use();
@@ -52,11 +60,14 @@ impl Descriptor<'_> {
                 &buffers::gather(&buffers::message(parts, count)),
             );
         }
-        match descriptor::status(fd).st_mode & libc::S_IFMT {
+        if let Some(Object::Counter(counter)) = self.sim.scheduler.kernel.object(fd) {
+            return self.write_counter(counter, &buffers::gather(&buffers::message(parts, count)));
+        }
+        match self.file_type() {
             libc::S_IFSOCK => return Transfer::begin(self.sim, fd, 0).send(&buffers::message(parts, count)),
             libc::S_IFREG => {
                 let written = self.write_parts(&buffers::message(parts, count), None, 0);
-                return self.sim.delivered(written);
+                return self.sim.outside.delivered_rechecking(self.sim.scheduler, written);
             }
             libc::S_IFIFO => {
                 self.sim.before_socket_use();

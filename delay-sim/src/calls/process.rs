@@ -5,8 +5,8 @@ use libc::c_void;
 
 wrap! {
     // Tests put the id in the names of files that they do not remove.
-    fn getpid(_sim) -> i32 {
-        if frames::is_in_program() { snapshot::spend(); }
+    fn getpid(sim) -> i32 {
+        if sim.scheduler.is_light || frames::is_in_program() { snapshot::spend(); }
         getpid::real()
     }
 

@@ -5,7 +5,7 @@ use crate::{
     history::races::Use,
     kernel::Object,
     machine::{errno::fail, real_time::nanoseconds},
-    real::descriptor::{events_of, is_blocking, is_ready, timeout},
+    real::descriptor::{self, events_of, is_ready, timeout},
     scheduler::{
         Wait,
         node_clock::{NodeClock, deadline_after},
@@ -39,7 +39,7 @@ impl Descriptor<'_> {
         let began = self.sim.scheduler.clock.now();
         loop {
             match call(self.sim) {
-                Err(libc::EAGAIN) if is_blocking(fd, flags) => {}
+                Err(libc::EAGAIN) if self.is_blocking(flags) => {}
                 result => return result,
             }
             let wait = if is_ready(&self.sim.scheduler.kernel, fd, events) {
@@ -62,7 +62,7 @@ impl Descriptor<'_> {
         mut write: impl FnMut(&mut Sim, usize) -> Result<usize, i32>,
     ) -> Result<isize, i32> {
         let mut written = self.retry(libc::POLLOUT, flags, |sim| write(sim, 0))?;
-        while written < length && is_blocking(self.fd, flags) {
+        while written < length && self.is_blocking(flags) {
             self.sim.deliver();
             let Ok(more) = self.retry(libc::POLLOUT, flags, |sim| write(sim, written)) else { break };
             written += more;
@@ -95,7 +95,7 @@ impl Sim {
         let deadline = time.map(|time| deadline_after(self.scheduler, time));
         // A program that polls in a loop may never let all processes wait.
         if time == Some(0) {
-            self.outside.quiet_epolls.clear();
+            self.outside.quiet_epolls.clear_if_in_use();
         }
         while !self.outside.quiet_epolls.is_any_ready(self.scheduler.kernel_now(), fds) {
             if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
@@ -140,6 +140,11 @@ wrap! {
             let wanted = (operation != libc::EPOLL_CTL_DEL).then(|| ((*event).events, (*event).u64));
             sim.scheduler.kernel.set_interest(epoll, fd, wanted);
             Descriptor { sim, fd }.inherit();
+        }
+        // Every tokio runtime watches a real socket for signals, which most tests never get.
+        if sim.scheduler.kernel.object(fd).is_none() && descriptor::status(fd).st_mode & libc::S_IFMT == libc::S_IFSOCK {
+            sim.deliver();
+            return result;
         }
         sim.delivered_on(fd, result)
     }

@@ -101,8 +101,8 @@ impl Descriptor<'_> {
         if may_be_outside && answer == Answer::Usual && kernel.sockets[socket].error == libc::ECONNREFUSED {
             self.sim.outside.refuses(self.sim.scheduler, self.sim.devices, &peer.address.to_string());
         }
-        self.sim.deliver();
-        if result == Err(libc::EINPROGRESS) && is_blocking(self.fd, 0) && self.await_events(libc::POLLOUT) {
+        self.sim.outside.deliver_rechecking(self.sim.scheduler);
+        if result == Err(libc::EINPROGRESS) && self.is_blocking(0) && self.await_events(libc::POLLOUT) {
             return self.sim.scheduler.kernel_now().connect(socket, peer, answer);
         }
         result
@@ -126,7 +126,7 @@ impl Descriptor<'_> {
                 self.retry(libc::POLLIN, 0, accept)
                     .map(|new| self.sim.files.owns_socket(self.sim.scheduler, new as i32)),
             );
-            return self.sim.made_room(fd, accepted);
+            return self.sim.made_room(true, accepted);
         };
         let accepted = self.retry(libc::POLLIN, 0, |sim| sim.scheduler.kernel_now().accept(listener));
         answer(accepted.map(|accepted| {
@@ -136,6 +136,7 @@ impl Descriptor<'_> {
                 setsockopt::real(fd, *level, *name, value.as_ptr().cast(), value.len() as u32);
             }
             new.peer.map(|peer| address::write(new.shown(peer.address), from, size));
+            self.sim.scheduler.kernel.sockets[accepted].never_blocks = flags & libc::SOCK_NONBLOCK != 0;
             self.sim.scheduler.kernel.open(fd, Object::Socket(accepted))
         }))
     }
@@ -195,6 +196,7 @@ wrap! {
         };
         let host = sim.scheduler.me().host;
         let socket = sim.scheduler.kernel.add_socket(Socket::new(host, any, is_stream));
+        sim.scheduler.kernel.sockets[socket].never_blocks = kind & libc::SOCK_NONBLOCK != 0;
         sim.scheduler.kernel.open(socket::real(family, kind, protocol), Object::Socket(socket))
     }
 
@@ -237,9 +239,9 @@ wrap! {
 
     fn shutdown(sim, fd: i32, how: i32) -> i32 {
         sim.before_socket_use();
-        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return sim.made_room(fd, shutdown::real(fd, how)) };
+        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return sim.made_room(true, shutdown::real(fd, how)) };
         let result = sim.scheduler.kernel_now().shutdown(socket, how);
-        sim.delivered(answer(result.map(|()| 0)))
+        sim.delivered_on(fd, answer(result.map(|()| 0)))
     }
 
     fn getsockname(sim, fd: i32, to: *mut sockaddr, size: *mut u32) -> i32 {

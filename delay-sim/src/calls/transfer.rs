@@ -106,7 +106,7 @@ impl Transfer<'_> {
                 result
             }),
         };
-        let result = self.sim.made_room(fd, answer(result));
+        let result = self.sim.made_room(self.sim.scheduler.kernel.socket(fd).is_none(), answer(result));
         self.sim.polled(result)
     }
 

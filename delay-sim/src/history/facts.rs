@@ -4,21 +4,29 @@ use crate::wire::Fact;
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-pub(crate) struct Facts(BTreeMap<Fact, String>);
+pub(crate) struct Facts {
+    texts: BTreeMap<Fact, String>,
+    /// One bit for each key of `texts`, because hooks ask for facts all the time.
+    known: u128,
+}
+
+const _: () = assert!(Fact::ALL.len() <= u128::BITS as usize);
 
 impl Facts {
     pub(crate) fn has(&self, fact: Fact) -> bool {
-        self.0.contains_key(&fact)
+        self.known >> fact as u32 & 1 == 1
     }
 
     /// Keeps the earlier text if the fact is known already.
     pub(crate) fn learn(&mut self, fact: Fact, text: &str) {
-        self.0.entry(fact).or_insert_with(|| text.to_owned());
+        if !self.has(fact) {
+            self.set(fact, text.to_owned());
+        }
     }
 
     /// Replaces the earlier text if the fact is known already.
     pub(crate) fn set(&mut self, fact: Fact, text: String) {
-        self.0.insert(fact, text);
+        *self.text_mut(fact) = text;
     }
 
     /// Adds an `item` to a fact that is a list. Returns whether the item is new.
@@ -33,15 +41,16 @@ impl Facts {
 
     /// Empty if the fact is not known.
     pub(crate) fn text(&self, fact: Fact) -> &str {
-        self.0.get(&fact).map_or("", String::as_str)
+        self.texts.get(&fact).map_or("", String::as_str)
     }
 
     /// Learns the fact, and returns its text to append to.
     pub(crate) fn text_mut(&mut self, fact: Fact) -> &mut String {
-        self.0.entry(fact).or_default()
+        self.known |= 1 << fact as u32;
+        self.texts.entry(fact).or_default()
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Fact, &str)> {
-        self.0.iter().map(|(fact, text)| (*fact, text.as_str()))
+        self.texts.iter().map(|(fact, text)| (*fact, text.as_str()))
     }
 }

@@ -6,17 +6,27 @@ use super::tsan::Verb;
 use crate::{
     history::races::{Touch, Use},
     machine::frames,
-    turns::Sim,
+    turns::{self, Sim},
     wire::{Code, Kind},
 };
 
 /// Performs an operation on the word at `address` as one step. `peek` reads the word.
+#[inline]
 pub(super) fn on_atomic<T: Into<u128>>(
     address: usize,
     verb: Verb,
     peek: impl Fn() -> T,
     mut perform: impl FnMut() -> bool,
 ) {
+    if turns::takes_quiet_step() {
+        perform();
+    } else {
+        take_step(address, verb, peek, perform);
+    }
+}
+
+#[inline(never)]
+fn take_step<T: Into<u128>>(address: usize, verb: Verb, peek: impl Fn() -> T, mut perform: impl FnMut() -> bool) {
     let peek = || peek().into();
     let Some(mut sim) = Sim::enter() else {
         perform();

@@ -1,4 +1,5 @@
 //! The part of Linux that has timers of its own or reaches other machines: TCP, UDP, timerfd, and epoll over these.
+//! In an incident, it also has the eventfds that wake runtimes.
 //!
 //! Each object has a real descriptor of its kind, which keeps its flags and options and is never bound or armed. Everything
 //! arrives within the call that sends it, as on loopback, unless a fault or latency holds it back. Errors are values of `errno`.
@@ -6,6 +7,7 @@
 
 #![expect(clippy::cast_sign_loss, reason = "libc's flags are signed")]
 
+mod counter;
 mod epoll;
 mod links;
 mod ports;
@@ -39,6 +41,7 @@ const ANY: u32 = u32::MAX;
 pub(crate) enum Object {
     Socket(usize),
     Timer(usize),
+    Counter(usize),
     Epoll(usize),
 }
 
@@ -69,6 +72,8 @@ pub(crate) struct Socket {
     pub(crate) error: i32,
     /// Those that the program has set, by level and name.
     pub(crate) options: BTreeMap<(i32, i32), Vec<u8>>,
+    /// The socket was created with `SOCK_NONBLOCK`, and the program has not changed its flags since.
+    pub(crate) never_blocks: bool,
     is_read_shut: bool,
     is_write_shut: bool,
     /// The test has bound this socket and handed it to a node. The test may still have a copy, so a crash leaves the socket open.
@@ -80,9 +85,23 @@ pub(crate) struct Socket {
 
 impl Socket {
     pub(crate) fn new(host: usize, any: IpAddr, is_stream: bool) -> Self {
-        let (peer, error, options, is_read_shut, is_write_shut, is_inherited, datagrams) = Default::default();
+        let (peer, error, options, never_blocks, is_read_shut, is_write_shut, is_inherited, datagrams) =
+            Default::default();
         let (is_v6, local, stream) = (any.is_ipv6(), (any, 0).into(), is_stream.then(Stream::default));
-        Self { host, is_v6, local, peer, error, options, is_read_shut, is_write_shut, is_inherited, stream, datagrams }
+        Self {
+            host,
+            is_v6,
+            local,
+            peer,
+            error,
+            options,
+            never_blocks,
+            is_read_shut,
+            is_write_shut,
+            is_inherited,
+            stream,
+            datagrams,
+        }
     }
 
     pub(crate) fn is_stream(&self) -> bool {
@@ -112,11 +131,14 @@ impl Socket {
 
 #[derive(Default)]
 pub(crate) struct Kernel {
-    descriptors: BTreeMap<i32, Object>,
+    /// By descriptor.
+    descriptors: Vec<Option<Object>>,
     /// How many descriptors each object has.
     references: BTreeMap<Object, u32>,
     pub(crate) sockets: Vec<Socket>,
     timers: Vec<Timer>,
+    /// The values of the eventfds.
+    counters: Vec<u64>,
     epolls: Vec<Epoll>,
     /// Objects, the epolls that watch them, and under which descriptors.
     watchers: BTreeSet<(Object, usize, i32)>,
@@ -139,7 +161,7 @@ pub(crate) struct Kernel {
 
 impl Kernel {
     pub(crate) fn object(&self, fd: i32) -> Option<Object> {
-        self.descriptors.get(&fd).copied()
+        *self.descriptors.get(fd as usize)?
     }
 
     pub(crate) fn socket(&self, fd: i32) -> Option<usize> {
@@ -156,13 +178,16 @@ impl Kernel {
         if fd >= 0 {
             *self.references.entry(object).or_default() += 1;
             self.close(fd);
-            self.descriptors.insert(fd, object);
+            self.descriptors.resize(self.descriptors.len().max(fd as usize + 1), None);
+            self.descriptors[fd as usize] = Some(object);
         }
         fd
     }
 
     pub(crate) fn close(&mut self, fd: i32) {
-        let Some(object) = self.descriptors.remove(&fd) else { return self.unwatch_real(fd) };
+        let Some(object) = self.descriptors.get_mut(fd as usize).and_then(Option::take) else {
+            return self.unwatch_real(fd);
+        };
         let references = self.references.entry(object).or_default();
         *references -= 1;
         if *references == 0 {
@@ -170,6 +195,7 @@ impl Kernel {
             match object {
                 Object::Socket(socket) => self.release(socket),
                 Object::Timer(timer) => self.set_timer(timer, None, 0),
+                Object::Counter(_) => {}
                 Object::Epoll(epoll) => self.close_epoll(epoll),
             }
         }
@@ -188,7 +214,12 @@ impl Kernel {
     pub(crate) fn kill(&mut self, host: usize) {
         let is_owned = |socket: &Socket| socket.host == host && !socket.is_inherited;
         let is_its = |object: &Object| matches!(object, Object::Socket(socket) if is_owned(&self.sockets[*socket]));
-        for fd in self.descriptors.iter().filter(|(_, object)| is_its(object)).map(|(fd, _)| *fd).collect::<Vec<_>>() {
+        for fd in (0..)
+            .zip(&self.descriptors)
+            .filter(|(_, it)| it.as_ref().is_some_and(is_its))
+            .map(|it| it.0)
+            .collect::<Vec<_>>()
+        {
             self.close(fd);
         }
     }
@@ -224,6 +255,7 @@ impl Kernel {
         let when = |is_so: bool, events: u32| if is_so { events } else { 0 };
         let socket = match object {
             Object::Timer(timer) => return when(self.has_expired(timer), libc::EPOLLIN as u32),
+            Object::Counter(counter) => return self.counter_events(counter),
             Object::Epoll(epoll) => return when(self.has_events(epoll), IN),
             Object::Socket(socket) => socket,
         };

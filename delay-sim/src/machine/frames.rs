@@ -3,7 +3,15 @@
 use super::stack::return_addresses;
 use crate::wire::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, mix};
 use libc::c_void;
-use std::{cell::Cell, hint::select_unpredictable, ptr, sync::OnceLock};
+use std::{
+    cell::Cell,
+    hint::select_unpredictable,
+    ptr,
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+};
 
 /// The address of the executable, and whose code each part of it is.
 static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
@@ -11,6 +19,12 @@ static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
 /// For the same parts, whether they have the mark [`HOUSEKEEPING`].
 static IS_HOUSEKEEPING: OnceLock<Vec<bool>> = OnceLock::new();
 const FRAMES_MAX: usize = 256;
+
+/// The execution needs no stacks, so each walk finds an empty one.
+static SKIPS_WALKS: AtomicBool = AtomicBool::new(false);
+
+/// In a binary without a map, this many of the innermost calls identify a panic. About ten of them are in std.
+const PANIC_FRAMES: usize = 16;
 
 /// The kinds of code that neither end a walk nor change more than its callee, one bit for each.
 const PASSED_OVER: u32 = 1 << Code::Glue as u32 | 1 << Code::Cleanup as u32 | 1 << Code::Primitive as u32;
@@ -46,6 +60,11 @@ pub(crate) fn set_map(map: Vec<u8>) {
     unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut start).cast()) };
     IS_HOUSEKEEPING.get_or_init(|| map.iter().map(|code| code & HOUSEKEEPING != 0).collect());
     MAP.get_or_init(|| (start, map.into_iter().map(Code::of).collect()));
+}
+
+/// From now on, only [`panicking`] looks at the stack.
+pub(crate) fn skip_walks() {
+    SKIPS_WALKS.store(true, Relaxed);
 }
 
 /// The start and the size of this thread's stack.
@@ -94,7 +113,7 @@ pub(crate) fn is_guard(address: usize) -> bool {
 #[inline(always)]
 #[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
 fn callers() -> impl Iterator<Item = (u32, Code)> + Clone {
-    let (top, base) = STACK.get();
+    let (top, base) = if SKIPS_WALKS.load(Relaxed) { (0, 0) } else { STACK.get() };
     // SAFETY: it is this thread's stack.
     let addresses = unsafe { return_addresses(top..base) };
     classified(addresses)
@@ -118,8 +137,17 @@ pub(crate) fn running_dependency(interrupted: usize) -> u32 {
 }
 
 /// The call that panics. libtest's hook lies in between, so this looks past what counts as the runtime.
+///
+/// Without a map of the code, this returns a hash of the innermost calls instead.
 pub(crate) fn panicking() -> u32 {
-    callers().find(|(_, code)| *code >= Code::Crate).map_or(0, |(address, _)| address)
+    let (top, base) = STACK.get();
+    // SAFETY: it is this thread's stack.
+    let addresses = unsafe { return_addresses(top..base) };
+    if let Some((start, _)) = MAP.get().filter(|(_, map)| map.is_empty()) {
+        let offsets = addresses.filter_map(|address| u32::try_from(address.wrapping_sub(*start)).ok());
+        return offsets.take(PANIC_FRAMES).fold(0, |hash, offset| mix(hash, offset.into())) as u32;
+    }
+    classified(addresses).find(|(_, code)| *code >= Code::Crate).map_or(0, |(address, _)| address)
 }
 
 /// The calls that have led to the present one, down to the first of the runtime's.

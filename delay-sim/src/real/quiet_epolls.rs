@@ -1,24 +1,41 @@
 //! Saves most of the system calls that ask whether a real descriptor is ready.
 //!
-//! Each runtime waits in an epoll, which watches simulated sockets and a few real descriptors, such as the runtime's waker. Traffic
+//! Each runtime waits in an epoll, which watches simulated sockets and a few real descriptors, such as the one for signals. Traffic
 //! on a simulated socket cannot make a real descriptor ready. So an incident remembers which epolls have had no real event, until
-//! the program uses a real descriptor, or until all processes wait.
+//! the program uses a real descriptor.
+//!
+//! A real descriptor can also become ready in ways that the simulator does not see, as inotify does. So once the program has used
+//! any real descriptor other than a file, the real kernel is asked again after each call on a file, and whenever all processes wait.
 
 use super::descriptor::{has_real_events, is_ready, simulated_events_of};
 use crate::{history::table::Table, kernel::Kernel, scheduler::Scheduler};
 use libc::pollfd;
 
-/// By descriptor: the events that the real kernel was asked for in vain.
 #[derive(Default)]
-pub(crate) struct QuietEpolls(Table<u32, i16>);
+pub(crate) struct QuietEpolls {
+    /// By descriptor: the events for which the real kernel had nothing to report.
+    asked: Table<u32, i16>,
+    /// The program has used a real descriptor that can have events.
+    has_real_use: bool,
+}
 
 impl QuietEpolls {
     pub(crate) fn clear(&mut self) {
-        self.0.clear();
+        self.asked.clear();
+    }
+
+    pub(crate) fn note_real_use(&mut self) {
+        self.has_real_use = true;
+    }
+
+    pub(crate) fn clear_if_in_use(&mut self) {
+        if self.has_real_use {
+            self.clear();
+        }
     }
 
     pub(crate) fn contains(&self, fd: i32, events: i16) -> bool {
-        self.0.get(&fd.cast_unsigned()) == Some(&events)
+        self.asked.get(&fd.cast_unsigned()) == Some(&events)
     }
 
     /// Whether the real kernel has no event for any of `fds`. This takes at most one system call.
@@ -33,7 +50,7 @@ impl QuietEpolls {
         let ready = unsafe { libc::poll(asked.as_mut_ptr(), asked.len() as libc::nfds_t, 0) };
         if ready >= 0 && scheduler.is_incident {
             let quiet = asked.iter().filter(|it| it.revents == 0 && scheduler.kernel.object(it.fd).is_some());
-            self.0.extend(quiet.map(|it| (it.fd.cast_unsigned(), it.events)));
+            self.asked.extend(quiet.map(|it| (it.fd.cast_unsigned(), it.events)));
         }
         ready == 0
     }

@@ -1,28 +1,57 @@
 //! The steps of an incident, which cost little unless the execution is narrated.
 //!
-//! An incident has no deviations, so nothing has to name its steps. A *light* execution therefore walks no stack at an atomic
-//! operation, keeps no log of steps, finds no races, and offers nothing to the search. A failure is then run again with all of
+//! An incident has no deviations, so nothing has to name its steps. A *light* execution therefore walks no stack,
+//! keeps no log of steps, finds no races, and offers nothing to the search. A failure is then run again with all of
 //! these, and has to do the same. So in an incident, light or not, nothing depends on the site of a step:
 //!
 //! - Every atomic operation is a step, and can end the turn of its process.
 //! - The random rank of a process depends on how many turns it has had, and not on how many steps.
 //! - The digest covers the turns, and not the log.
+//! - Every reading of the clock takes the same time, whoever makes it.
 //!
 //! Atomic operations take no virtual time in an incident, unless the program stays busy. So an edit that only adds or removes such
 //! operations leaves the times of all messages as they are.
 
 use super::{Scheduler, queue::Turn};
-use crate::wire::{Kind, Limits, Schedule, Switch};
+use crate::wire::{IDLE_STEPS, Kind, Rule};
 
-/// Whether an execution can do without the sites of its steps.
-pub(super) fn is_light(schedule: &Schedule, limits: Limits) -> bool {
-    let Schedule { settings, deviations, sweep, .. } = schedule;
-    let has_choices =
-        !deviations.is_empty() || !sweep.is_empty() || settings.has_lateness() || settings.has(Switch::Yields);
-    settings.incident.is_some() && !limits.is_narrated && !limits.is_proving && !has_choices
+/// In an incident, a process is not suspected of spinning during this many first steps of its turn. Most turns are shorter.
+const SHORT_TURN_STEPS: u32 = 256;
+
+/// The steps of the present turn that need less work.
+#[derive(Default)]
+pub(super) struct ShortTurn {
+    /// The last step at which the process is not suspected of spinning.
+    pub(super) end: u32,
+    /// Up to this step, an atomic operation has only to be counted.
+    quiet_end: u32,
+}
+
+impl ShortTurn {
+    /// For the turn that begins now.
+    pub(super) fn begin(scheduler: &Scheduler) -> Self {
+        let Scheduler { steps, limits, queue, .. } = scheduler;
+        if !scheduler.is_incident || !scheduler.follows(Rule::IncidentsWithoutStacks) {
+            return Self::default();
+        }
+        let end = steps + SHORT_TURN_STEPS;
+        let idle_check = if *steps <= IDLE_STEPS { IDLE_STEPS } else { u32::MAX };
+        let quiet_end = end.min(limits.steps).min(idle_check).min(queue.last_step_before_look(*steps));
+        Self { end, quiet_end: if scheduler.is_light && limits.stop == 0 { quiet_end } else { 0 } }
+    }
 }
 
 impl Scheduler {
+    /// Counts the step of an atomic operation, if nothing else can happen at that step. Returns whether it has.
+    #[inline]
+    pub(crate) fn takes_quiet_step(&mut self) -> bool {
+        let is_quiet = self.steps < self.short_turn.quiet_end && !self.delays.has_passed;
+        if is_quiet {
+            self.count_step(usize::MAX);
+        }
+        is_quiet
+    }
+
     /// A step that the search is not told of. Returns whether the running process has to let others run first.
     #[inline]
     pub(super) fn point_without_site(&mut self, kind: Kind, address: usize) -> bool {

@@ -41,6 +41,7 @@ use body::Body;
 use budgets::Budgets;
 use clock::Clock;
 use lateness::{Late, Timer};
+use light::ShortTurn;
 use node_clock::NodeClock;
 use queue::{Queue, Turn};
 use steps::Spin;
@@ -182,6 +183,7 @@ pub(crate) struct Scheduler {
     /// See `light.rs`.
     pub(crate) is_light: bool,
     pub(crate) is_incident: bool,
+    short_turn: ShortTurn,
     /// A hash of the process and the step of each turn.
     pub(crate) turns_digest: u64,
     pub(crate) processes: Vec<Process>,
@@ -226,7 +228,8 @@ impl Scheduler {
             workloads: Workloads::new(&schedule.settings),
             history: History::new(functions),
             is_incident: schedule.settings.incident.is_some(),
-            is_light: light::is_light(&schedule, limits),
+            is_light: schedule.is_light(limits),
+            short_turn: ShortTurn::default(),
             turns_digest: 0,
             processes: vec![Process::default()],
             paused_hosts: Vec::new(),
@@ -415,6 +418,7 @@ impl Scheduler {
         self.me().is_delayed = false;
         self.me().turns += 1;
         self.turns_digest = mix(self.turns_digest, u64::from(self.steps) << 32 | self.current as u64);
+        self.short_turn = ShortTurn::begin(self);
         self.resume_cause();
         self.delays.sweep.begin_turn(self.current as u32, self.queue.len());
         Some(self.current)

@@ -10,6 +10,9 @@ const PATIENCE: u32 = 100_000;
 const PATIENCE_AGAIN: u32 = 500;
 const PATIENCE_AGAIN_DELAYED: u32 = 10_000;
 
+/// The scheduler looks for a starving process once in this many steps. It is a power of two.
+const LOOK_PERIOD: u64 = 1024;
+
 /// Where a process joins the queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Turn {
@@ -71,7 +74,12 @@ impl Queue {
     /// Whether to look for a starving process now. Once there was one, the looks keep no beat: a loop that fell in
     /// with it would be stopped at the same line each time, perhaps with its lock held.
     pub(super) fn is_time_to_look(&self, step: u32) -> bool {
-        if self.has_starved { mix(0, step.into()) } else { step.into() }.is_multiple_of(1024)
+        if self.has_starved { mix(0, step.into()) } else { step.into() }.is_multiple_of(LOOK_PERIOD)
+    }
+
+    /// No step from `step + 1` to the result is a [time to look](Self::is_time_to_look).
+    pub(super) fn last_step_before_look(&self, step: u32) -> u32 {
+        if self.has_starved { step } else { step | (LOOK_PERIOD as u32 - 1) }
     }
 
     /// Puts the process first that has waited longest, if that is too long.

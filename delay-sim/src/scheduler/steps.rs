@@ -48,6 +48,7 @@ impl Spin {
 }
 
 impl Scheduler {
+    #[inline]
     pub(super) fn count_step(&mut self, address: usize) {
         self.steps += 1;
         self.clock.tick(address > SOCKETS && self.is_incident);
@@ -211,7 +212,7 @@ impl Scheduler {
     /// No real scheduler lets a busy process keep others from running for ever.
     #[inline]
     pub(super) fn is_preempted(&mut self, kind: Kind, address: usize) -> bool {
-        let rounds = self.me().spin.after(kind, address);
+        let rounds = if self.steps > self.short_turn.end { self.me().spin.after(kind, address) } else { 0 };
         if rounds > 0 {
             self.clock.spin(rounds);
             self.enqueue(self.current, Turn::Delayed);

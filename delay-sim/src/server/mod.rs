@@ -94,7 +94,9 @@ fn parse(request: &str) -> io::Result<(Schedule, Limits)> {
 }
 
 fn read_functions(map: &Path) -> io::Result<&'static Functions> {
-    let lines = fs::read_to_string(map.with_extension(FUNCTIONS_EXTENSION))?.leak().lines();
+    let has_map = !map.as_os_str().is_empty();
+    let text = has_map.then(|| fs::read_to_string(map.with_extension(FUNCTIONS_EXTENSION))).transpose()?;
+    let lines = text.unwrap_or_default().leak().lines();
     let functions = lines.filter_map(|line| line.split_once(' ').and_then(|(at, name)| Some((at.parse().ok()?, name))));
     Ok(Box::leak(Box::new(Functions::new(functions.collect()))))
 }
@@ -113,7 +115,8 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
         confined::begin(access(), refusal_file.into());
         return Ok(());
     }
-    frames::set_map(fs::read(map)?);
+    // A fast build has no map.
+    frames::set_map(if map.is_empty() { Vec::new() } else { fs::read(map)? });
     let functions = read_functions(map.as_ref())?;
     // A snapshot relies on one arena, since it checks only the total size of the mappings. Threads take turns, so one is enough.
     libc::mallopt(libc::M_ARENA_MAX, 1);

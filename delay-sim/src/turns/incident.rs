@@ -155,7 +155,7 @@ impl<'a> Faults<'a> {
     pub(super) fn end_outages(&mut self) {
         let Devices { injector, hosts, outages, .. } = &mut *self.sim.devices;
         if injector.as_mut().is_some_and(|injector| injector.end_outages(self.sim.scheduler, hosts, outages)) {
-            self.sim.deliver();
+            self.sim.outside.deliver_rechecking(self.sim.scheduler);
         }
     }
 }

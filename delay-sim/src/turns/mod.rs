@@ -24,6 +24,7 @@ use crate::{
     machine::{
         counter,
         errno::{errno, set_errno},
+        frames,
         gates::Gate,
     },
     real::{driver, epochs::Epochs, files::Files, output::Output, outside::Outside},
@@ -69,10 +70,20 @@ pub(crate) struct Sim {
     is_forked: bool,
 }
 
+/// Counts the step of an atomic operation without entering the simulator, if that is all it needs. Returns whether it has.
+#[inline]
+pub(crate) fn takes_quiet_step() -> bool {
+    // SAFETY: as in `Sim::enter`. The reference ends here, and the method calls no function of libc.
+    GATE.get().is_some() && unsafe { &mut (*STATE.load(Ordering::Relaxed)).scheduler }.takes_quiet_step()
+}
+
 impl Sim {
     /// Makes this thread the first of a simulation.
     pub(crate) fn start(scheduler: Scheduler, access: Access) {
         let (gate, Scheduler { schedule, limits, .. }) = (Gate::of_first_thread(), &scheduler);
+        if schedule.needs_no_stacks(*limits) {
+            frames::skip_walks();
+        }
         let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
             files: Files::new(&schedule.settings),
@@ -162,7 +173,7 @@ impl Sim {
             {
                 return process;
             }
-            if !self.deliver()
+            if !self.outside.deliver_rechecking(self.scheduler)
                 && !Faults::of(self).inject_when_idle()
                 && !self.outside.await_outside(self.scheduler, self.devices)
                 && !self.scheduler.idle()

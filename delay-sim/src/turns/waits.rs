@@ -30,26 +30,27 @@ impl Sim {
         result
     }
 
-    /// Passes on the result of a call that may have made a descriptor ready.
+    /// Passes on the result of a call that may have made a real descriptor ready.
     pub(crate) fn delivered<T>(&mut self, result: T) -> T {
+        self.outside.quiet_epolls.note_real_use();
         self.deliver();
         result
     }
 
     /// The same for a call on `fd`, which may be simulated.
     pub(crate) fn delivered_on<T>(&mut self, fd: i32, result: T) -> T {
-        if self.scheduler.kernel.socket(fd).is_none() {
+        if self.scheduler.kernel.object(fd).is_none() {
             return self.delivered(result);
         }
         self.outside.deliver_simulated(self.scheduler);
         result
     }
 
-    /// Passes on the result of a call on `fd` that has made room, or let go of something.
-    pub(crate) fn made_room<T>(&mut self, fd: i32, result: T) -> T {
+    /// Passes on the result of a call that has made room, or let go of something. It `is_real` if it was on a real socket or pipe.
+    pub(crate) fn made_room<T>(&mut self, is_real: bool, result: T) -> T {
         self.touch(SOCKETS, Use::Write);
         self.scheduler.wake(usize::MAX, |wait| *wait == Wait::Release);
-        self.delivered_on(fd, result)
+        if is_real { self.delivered(result) } else { self.outside.delivered_rechecking(self.scheduler, result) }
     }
 
     /// Passes on the result of a call that looks for input. A thread that finds none again and again is spinning, and gives way.

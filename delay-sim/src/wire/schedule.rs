@@ -3,6 +3,7 @@
 use super::{
     hash::mix_bytes,
     incident::{Draw, Incident, Injection},
+    revision::Rule,
     settings::{Settings, Switch},
 };
 use crate::{
@@ -156,6 +157,20 @@ impl Schedule {
             settings: Settings { incident: Some(Incident(injections.to_vec())), ..self.settings.clone() },
             ..self.clone()
         }
+    }
+
+    /// Whether its execution can do without a log of steps (`scheduler/light.rs`).
+    pub fn is_light(&self, limits: Limits) -> bool {
+        let Self { settings, deviations, sweep, .. } = self;
+        let has_choices =
+            !deviations.is_empty() || !sweep.is_empty() || settings.has_lateness() || settings.has(Switch::Yields);
+        settings.incident.is_some() && !limits.is_narrated && !limits.is_proving && !has_choices
+    }
+
+    /// Whether its execution looks at no stack, except to tell panics apart. Such an execution can run in a build with inlining.
+    pub fn needs_no_stacks(&self, limits: Limits) -> bool {
+        // The measurement tells timers apart by their stacks.
+        self.is_light(limits) && self.draw != Some(Draw::Measure) && self.settings.follows(Rule::IncidentsWithoutStacks)
     }
 
     /// The line that asks for this execution.

@@ -4,8 +4,9 @@
 
 use super::wording::{coverage, message, word};
 use crate::{report::Summary, run::outcome::TestRun, suite::discover::Test};
-use delay_formats::protocol::{Finding, SetAside};
+use delay_formats::protocol::{Failing, Finding, SetAside};
 use serde_json::{Value, json};
+use std::time::Duration;
 
 /// Rises when a field goes or changes its meaning, and not for a new field or type of line.
 const VERSION: u32 = 1;
@@ -16,6 +17,11 @@ pub(super) fn run_started(tests: &[Test]) -> Value {
 
 pub(super) fn test_started(test: &Test) -> Value {
     json!({ "type": "test-started", "binary": test.binary.id, "name": test.record.path })
+}
+
+pub(super) fn test_minimising(test: &Test, Failing { text, elapsed_ms }: &Failing) -> Value {
+    let seconds = Duration::from_millis(*elapsed_ms).as_secs_f64();
+    json!({ "type": "test-minimising", "binary": test.binary.id, "name": test.record.path, "message": text, "seconds": seconds })
 }
 
 pub(super) fn test_finished(test: &Test, run: &TestRun) -> Value {

@@ -59,6 +59,7 @@ impl Export {
     pub(crate) fn tell(&mut self, tests: &[Test], happening: &RunEvent) -> Result<(), Error> {
         match happening {
             RunEvent::Started(index) => self.print(&json::test_started(&tests[*index])),
+            RunEvent::Failing(index, failing) => self.print(&json::test_minimising(&tests[*index], failing)),
             RunEvent::Ended(index, run) => {
                 let test = &tests[*index];
                 if let Some((_, junit)) = &mut self.junit {

@@ -2,6 +2,7 @@
 
 pub(super) mod check;
 mod dep_info;
+pub(super) mod fast;
 mod libraries;
 pub(crate) mod lockfile;
 mod optimise;
@@ -63,19 +64,22 @@ pub(super) fn build(
     let _lock = prepare(targets, &directory, &toolchain).map_err(unusable)?;
     let moved_lockfile = workspace.config.lockfile.clone().filter(|_| toolchain.can_move_lockfile());
     let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, &directory, arguments)?;
-    // With `--target` the wrapper can tell build scripts and macros from the code under test.
-    let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
     let variables = wrapper::variables(DIRECTORY_ENV, &directory, &workspace.config, &toolchain).map_err(unusable)?;
-    command.envs(variables.clone());
-    command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
-    command.envs(libraries::variables());
-    let hot = Optimised::read(optimise::list(&directory)).crates;
-    command.envs(hot.iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
+    let cargo = |arguments: &CargoArgs| {
+        // With `--target` the wrapper can tell build scripts and macros from the code under test.
+        let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
+        command.envs(variables.clone());
+        command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
+        command.envs(libraries::variables());
+        let hot = Optimised::read(optimise::list(&directory)).crates;
+        command.envs(hot.iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
+        command
+    };
     let simulator = Simulator { directory: &directory, config: &workspace.config, toolchain: &toolchain, arguments };
-    let products = simulator.build_beside(output, || build::run_cargo(command))?;
+    let products = simulator.build_beside(output, || build::run_cargo(cargo(arguments)))?;
     // The proof comes last, because the probe needs the simulator.
     Proof { workspace, arguments, toolchain: &toolchain, directory: &directory }.ensure(&probe::PROBE, |cargo| {
-        cargo.envs(variables).env(optimise::variable(probe::HOT_CRATE), optimise::HOT);
+        cargo.envs(variables.clone()).env(optimise::variable(probe::HOT_CRATE), optimise::HOT);
     })?;
     let mut binaries = build::binaries(workspace, &products, arguments, |_| true);
     // The unit tests of a macro are built for the host, without the simulator.
@@ -83,6 +87,10 @@ pub(super) fn build(
         if !output.quiet {
             eprintln!("note: {} is a procedural macro, whose unit tests are left out", binary.id);
         }
+    }
+    let slow: Vec<_> = binaries.iter().filter(|binary| arguments.fast_binaries.contains(&binary.id)).collect();
+    if !slow.is_empty() && fast::build(workspace, &slow, arguments, cargo).is_err() {
+        eprintln!("warning: the fast build has failed, so random incidents run in the ordinary build, which is slower");
     }
     // The snapshots of these tests are the user's own, so insta's diff is the best account of a failure.
     for binary in &mut binaries {

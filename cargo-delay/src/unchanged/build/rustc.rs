@@ -5,6 +5,7 @@
 
 use super::{
     dep_info::{self, Correction},
+    fast,
     libraries::{self, Library},
     optimise, patch,
 };
@@ -35,7 +36,7 @@ pub(super) const LIBRARY: &str = "libdelay_sim.so";
 pub(super) const SIMULATOR_LOCK: &str = "sim/lock";
 
 /// Raise this when the wrapper builds differently with the same flags and hooks, so that earlier builds are discarded.
-pub(super) const REVISION: u32 = 4;
+pub(super) const REVISION: u32 = 5;
 
 /// From this minor version on, the multi-threaded runtime needs no further dependency, so it can be turned on here.
 const SELF_CONTAINED_MINOR: u32 = 39;
@@ -187,12 +188,16 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let hot_variable = optimise::variable(value(&words, "--crate-name").unwrap_or_default());
     let (mut hot_value, mut is_compiled, mut fallback) = (env::var(&hot_variable).ok(), false, None);
     if is_under_test {
-        let flags = instrument(&mut words, directory);
+        let mut flags = instrument(&mut words, directory);
         if dep_info.is_some() && links(&words) {
             File::open(directory.join(SIMULATOR_LOCK)).map_or(Ok(()), |lock| lock.lock_shared())?;
         }
-        let is_test = words.iter().any(|word| word == "--test");
-        if (is_library || is_test) && dep_info.is_some() && !is_optimised(&words) {
+        if codegen_option(&words, "codegen-units") == Some(fast::MARKER) {
+            if !is_optimised(&words) {
+                keep_assertions(&mut words);
+                flags.splice(..0, fast::flags(is_local(&words)));
+            }
+        } else if is_library && dep_info.is_some() && !is_optimised(&words) {
             if hot_value.is_none() && !is_local(&words) && is_hot_from_the_start(&words, directory)? {
                 hot_value = Some(optimise::HOT.to_owned());
             }

@@ -66,7 +66,8 @@ impl Session<'_> {
     fn debug(&mut self, debugger: &[String], schedule: &Schedule, stop: u32) -> io::Result<ExitCode> {
         let (temporary, limits) =
             (tempfile::tempdir()?, Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) });
-        let mut command = server::simulated(self.job, debugger, temporary.path());
+        let mut command = server::simulated(self.job, &self.job.binary, debugger);
+        command.env("TMPDIR", temporary.path());
         command.env(ACCESS_ENV, &self.driver.runner.gateway.file);
         self.driver.runner.prepare_servers(true)?;
         if stop > 0 {

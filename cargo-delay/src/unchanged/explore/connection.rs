@@ -24,6 +24,36 @@ pub(super) fn temporary_directory(scratch: &Path) -> io::Result<TempDir> {
     tempfile::Builder::new().prefix("").tempdir_in(scratch)
 }
 
+/// A test binary that is stopped before its `main`. It is killed when this value is dropped.
+pub(super) struct Process {
+    pub(super) child: Child,
+    pub(super) connection: Connection,
+}
+
+impl Process {
+    pub(super) fn start(command: &mut Command, temporary: TempDir) -> io::Result<Self> {
+        Connection::open(command, temporary).map(|(child, connection)| Self { child, connection })
+    }
+
+    /// As [`Connection::ask`], but a missing answer is an error. `runner` is what cargo starts the binary with.
+    pub(super) fn ask(&mut self, request: &str, runner: &[String]) -> io::Result<Execution> {
+        if let Some(execution) = self.connection.ask(request)? {
+            return Ok(execution);
+        }
+        let cause = runner.first().map_or_else(String::new, |runner| {
+            format!(". Does cargo's runner `{runner}` pass on the environment, standard input and standard output?")
+        });
+        let status = self.child.wait()?;
+        Err(io::Error::other(format!("the simulator in the test binary does not answer ({status}){cause}")))
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.child.kill().and_then(|()| self.child.wait());
+    }
+}
+
 impl Connection {
     /// Starts the test binary, which stops before its `main`. The caller has to end the child.
     pub(super) fn open(command: &mut Command, temporary: TempDir) -> io::Result<(Child, Self)> {

@@ -8,6 +8,7 @@ mod budget;
 mod connection;
 mod constants;
 mod excused;
+mod fast_build;
 mod finding;
 mod gateway;
 mod incident;

@@ -1,8 +1,9 @@
 //! Has the test binary run one schedule after another.
 
 use super::{
-    connection::{self, Connection},
+    connection::{self, Process},
     constants::Constants,
+    fast_build::{Comparison, FastBuild},
     gateway::Gateway,
     lookahead::Lookahead,
     names::LazyNames,
@@ -15,11 +16,11 @@ use crate::{
 };
 use delay_driver::{
     driver::Runner,
-    execution::{Execution, out_of_memory},
+    execution::{Execution, Failure, out_of_memory},
 };
 use delay_formats::{
     memory::KILLED,
-    protocol::{EVENTS_ENV, Emitter, Event, Progress, REQUEST_ENV, Terms},
+    protocol::{EVENTS_ENV, Emitter, Event, Failing, Progress, REQUEST_ENV, Terms},
 };
 use delay_sim::{
     access::{ACCESS_ENV, CONFINED_ENV},
@@ -29,7 +30,7 @@ use std::{
     fs::{self, File},
     io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     slice::SliceIndex,
     thread,
     time::{Duration, Instant},
@@ -40,10 +41,20 @@ const OUTPUT_BYTES_MAX: u64 = 4 << 20;
 
 const PROGRESS_EVERY_MS: u64 = 200;
 
+/// The ordinary build gets this many times as long for an execution as the fast build.
+const SLOWDOWN_MAX: u32 = 10;
+
 /// The test binary, stopped before its `main`.
 pub(super) struct Server<'a> {
-    child: Child,
-    connection: Connection,
+    ordinary: Process,
+    /// `None` if there is no fast build, or once that build has differed from the ordinary one.
+    fast: Option<FastBuild>,
+    /// How many executions the fast build has run.
+    pub(super) fast_executions: u64,
+    /// How an incident has differed between the two builds, if one has.
+    pub(super) difference: Option<Comparison>,
+    /// The temporary directory of the run.
+    scratch: PathBuf,
     /// `None` once it is known that executions could disturb each other.
     lookahead: Option<Lookahead>,
     job: &'a Job,
@@ -72,11 +83,11 @@ pub(super) enum Plain {
     Refused(String),
 }
 
-/// The test alone, started by the program and words in `through`, if there are any.
-fn command(job: &Job, through: &[String]) -> Command {
-    let mut command = Command::new(through.first().map_or(job.binary.as_os_str(), AsRef::as_ref));
+/// The test alone in this `binary`, started by the program and words in `through`, if there are any.
+fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
+    let mut command = Command::new(through.first().map_or(binary.as_os_str(), AsRef::as_ref));
     if let [_, words @ ..] = through {
-        command.args(words).arg(&job.binary);
+        command.args(words).arg(binary);
     }
     command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
@@ -86,9 +97,10 @@ fn command(job: &Job, through: &[String]) -> Command {
 }
 
 /// The same in the simulator.
-pub(super) fn simulated(job: &Job, through: &[String], temporary: &Path) -> Command {
-    let mut command = command(job, through);
-    command.env(MAP_ENV, &job.map).env("TMPDIR", temporary);
+pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command {
+    let mut command = command(job, binary, through);
+    // The map of the code describes only the ordinary binary.
+    command.env(MAP_ENV, if binary == job.binary { &job.map } else { Path::new("") });
     // Nodes need the package `delay-tokio`, which also sets this field.
     command.envs(job.denies_all.then_some((NODES_ENV, "1")));
     // These would cost time in every execution, change its steps, or leave files for failing schedules.
@@ -96,16 +108,26 @@ pub(super) fn simulated(job: &Job, through: &[String], temporary: &Path) -> Comm
     command
 }
 
+/// The call of a `binary` that runs schedules for a search.
+fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>) -> Command {
+    let mut command = simulated(job, binary, &job.runner);
+    command.env(ACCESS_ENV, &gateway.file);
+    command
+}
+
 impl<'a> Server<'a> {
     pub(super) fn start(job: &'a Job, emitter: &'a Emitter, scratch: &Path) -> io::Result<Self> {
         let temporary = connection::temporary_directory(scratch)?;
-        let mut command = simulated(job, &job.runner, temporary.path());
         let gateway = Gateway::new(job, temporary.path().with_extension("access"))?;
-        let (child, connection) = Connection::open(command.env(ACCESS_ENV, &gateway.file), temporary)?;
+        let fast = FastBuild::find(&job.binary);
+        let for_incidents = serving(job, fast.as_ref().map_or(&job.binary, |fast| &fast.binary), &gateway);
         Ok(Self {
-            child,
-            connection,
-            lookahead: Some(Lookahead::new(command, scratch)),
+            ordinary: Process::start(&mut serving(job, &job.binary, &gateway), temporary)?,
+            fast,
+            fast_executions: 0,
+            difference: None,
+            scratch: scratch.to_owned(),
+            lookahead: Some(Lookahead::new(for_incidents, scratch)),
             job,
             names: LazyNames::default(),
             gateway,
@@ -118,35 +140,54 @@ impl<'a> Server<'a> {
         })
     }
 
+    pub(super) fn has_fast_build(&self) -> bool {
+        self.fast.is_some() || self.difference.is_some()
+    }
+
     fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        if let Some(execution) = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits)) {
-            return Ok(execution);
+        let ahead = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits));
+        let Some(fast) = self.fast.as_mut().filter(|_| schedule.needs_no_stacks(limits)) else {
+            return ahead.map_or_else(|| self.execute_ordinarily(schedule, limits), Ok);
+        };
+        let mut execution = match (ahead, &mut fast.process) {
+            (Some(execution), _) => execution,
+            (None, Some(process)) => process.ask(&schedule.request(limits), &self.job.runner)?,
+            (None, process) => {
+                let mut command = serving(self.job, &fast.binary, &self.gateway);
+                let started = Process::start(&mut command, connection::temporary_directory(&self.scratch)?)?;
+                process.insert(started).ask(&schedule.request(limits), &self.job.runner)?
+            }
+        };
+        self.fast_executions += 1;
+        if fast.endings.translate(&mut execution) { Ok(execution) } else { self.repeat(schedule, limits, &execution) }
+    }
+
+    /// Repeats an execution of the fast build in the ordinary one. If the two differ, the fast build is not used again.
+    fn repeat(&mut self, schedule: &Schedule, limits: Limits, fast: &Execution) -> io::Result<Execution> {
+        let limits = Limits { milliseconds: limits.milliseconds.saturating_mul(SLOWDOWN_MAX), ..limits };
+        let ordinary = self.execute_ordinarily(&fast.resolved(schedule), limits)?;
+        let comparison = self.fast.as_mut().map(|it| it.endings.compare(fast, &ordinary));
+        if comparison != Some(Comparison::Same) {
+            (self.fast, self.difference) = (None, comparison);
+            let command = serving(self.job, &self.job.binary, &self.gateway);
+            self.lookahead = self.lookahead.take().map(|_| Lookahead::new(command, &self.scratch));
         }
+        Ok(ordinary)
+    }
+
+    fn execute_ordinarily(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         self.prepare_servers(limits.is_narrated)?;
         let output = limits.is_narrated.then(|| self.new_output()).transpose()?;
         // What a report shows must not depend on earlier executions, so an empty request ends the process that has run those.
         if limits.is_narrated {
-            self.ask("\n")?;
+            self.ordinary.ask("\n", &self.job.runner)?;
         }
-        let mut execution = self.ask(&schedule.request(limits))?;
+        let mut execution = self.ordinary.ask(&schedule.request(limits), &self.job.runner)?;
         for Database { name, exists } in sharing::databases(&execution) {
             self.emitter.send(Event::Database { name, exists });
         }
         output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
         Ok(execution)
-    }
-
-    fn ask(&mut self, request: &str) -> io::Result<Execution> {
-        if let Some(execution) = self.connection.ask(request)? {
-            return Ok(execution);
-        }
-        let cause = self.job.runner.first().map_or_else(String::new, |runner| {
-            format!(". Does cargo's runner `{runner}` pass on the environment, standard input and standard output?")
-        });
-        Err(io::Error::other(format!(
-            "the simulator in the test binary does not answer ({}){cause}",
-            self.child.wait()?
-        )))
     }
 
     /// Waits for the test's turn at its servers, which it has to itself if it `is_alone`.
@@ -166,8 +207,8 @@ impl<'a> Server<'a> {
 
     fn new_output(&self) -> io::Result<File> {
         // Truncating would make ext4 write the old contents out.
-        let _ = fs::remove_file(&self.connection.output);
-        File::create_new(&self.connection.output)
+        let _ = fs::remove_file(&self.ordinary.connection.output);
+        File::create_new(&self.ordinary.connection.output)
     }
 }
 
@@ -191,7 +232,9 @@ impl Runner for Server<'_> {
     }
 
     fn run_ahead(&mut self, upcoming: &dyn Fn(u64) -> Schedule, limits: Limits) {
-        if let (Some(lookahead), Some(terms)) = (&mut self.lookahead, &self.terms) {
+        // The workers run the fast build if there is one.
+        let suits_workers = self.fast.is_none() || upcoming(0).needs_no_stacks(limits);
+        if let (Some(lookahead), Some(terms), true) = (&mut self.lookahead, &self.terms, suits_workers) {
             lookahead.begin(upcoming, limits, terms.memory_bytes);
         }
     }
@@ -202,6 +245,20 @@ impl Runner for Server<'_> {
 
     fn symptom(&self, execution: &Execution, expected: &[u32]) -> io::Result<String> {
         Ok(symptom(&*self.names.get(self.job)?, self.job, execution, expected))
+    }
+
+    fn announce_failure(&self, execution: &Execution, panic: Option<u32>, origin: &str) -> io::Result<()> {
+        let spent = self.job.turn.map_or(Duration::ZERO, |turn| turn.spent);
+        let elapsed_ms = (spent + self.elapsed()).as_millis() as u64;
+        let line = panic.map(|panic| self.names.get(self.job).map(|names| names.frame(panic).line.clone()));
+        let what = match (execution.failure(), line.transpose()?.flatten()) {
+            (_, Some(line)) => format!("a panic at {line}"),
+            (Some(Failure::Deadlock), None) => "a deadlock".to_owned(),
+            (Some(Failure::Endless), None) => "a hang".to_owned(),
+            (_, None) => "a failure".to_owned(),
+        };
+        self.emitter.send(Event::Failing(Failing { text: format!("{what}, {origin}"), elapsed_ms }));
+        Ok(())
     }
 
     fn is_constant(&mut self, word: &str) -> bool {
@@ -219,12 +276,6 @@ impl Runner for Server<'_> {
 
 fn is_withdrawn(request: Option<&Path>) -> bool {
     request.is_some_and(|request| !request.exists())
-}
-
-impl Drop for Server<'_> {
-    fn drop(&mut self) {
-        let _ = self.child.kill().and_then(|()| self.child.wait());
-    }
 }
 
 /// Passes on that `part` of what the test has printed, without libtest's summary.
@@ -252,7 +303,7 @@ pub(super) fn run_plainly(
     gives_up: impl Fn(Duration) -> bool,
 ) -> io::Result<Plain> {
     let output = if is_shown { Stdio::inherit } else { Stdio::null };
-    let (mut command, refusal_file) = (command(job, &job.runner), gateway.file.with_extension("refused"));
+    let (mut command, refusal_file) = (command(job, &job.binary, &job.runner), gateway.file.with_extension("refused"));
     command.env(MAP_ENV, &job.map).env(ACCESS_ENV, &gateway.file).env(CONFINED_ENV, &refusal_file);
     let (started, mut child) =
         (Instant::now(), command.stdin(Stdio::null()).stdout(output()).stderr(output()).spawn()?);

@@ -1,6 +1,10 @@
 //! Has the driver explore a test, and turns what comes of that into the test's result.
 
-use super::session::{Ended, Session};
+use super::{
+    fast_build::Comparison,
+    server::Server,
+    session::{Ended, Session},
+};
 use crate::unchanged::settings_file::FILE;
 use delay_driver::{
     alone,
@@ -9,7 +13,10 @@ use delay_driver::{
     statement::{CLAUSE_SEPARATOR, Statement},
     survey::{Stop, Survey},
 };
-use delay_formats::protocol::{Event, Verdict};
+use delay_formats::{
+    numbers::count,
+    protocol::{Event, Verdict},
+};
 use delay_sim::wire::{Fact, Settings};
 use std::{env, io, time::UNIX_EPOCH};
 
@@ -17,6 +24,11 @@ use std::{env, io, time::UNIX_EPOCH};
 const STRATEGIES_ENV: &str = "CARGO_DELAY_STRATEGIES";
 
 const NO_TIME: &str = "not explored: the run had no time left for this test (see --run-budget)";
+
+const FAST_FAILURE_DOES_NOT_REPEAT: &str = "an incident failed in the fast build, but did not repeat in the ordinary build. \
+                                            Does the program depend on addresses, for example through a hash map's order?";
+const BUILDS_DIFFER: &str =
+    "the fast build and the ordinary build took different steps, so later incidents ran in the ordinary build";
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
 /// valid, and runs that follow each other mostly save the same traces.
@@ -42,6 +54,8 @@ impl Session<'_> {
         }
         survey.accepted_races.clone_from(&self.job.policy.accepted_races);
         survey.wants_all_findings = self.job.policy.wants_all_findings;
+        self.driver.budget.may_ask_for_fast_build =
+            self.job.optimised.is_some() && !self.driver.runner.has_fast_build();
         if self.requests_optimisation(&survey.first)? {
             self.emitter.send(Event::Postponed);
             return Ok(
@@ -121,6 +135,11 @@ impl Session<'_> {
                 self.emitter.send(Event::Postponed);
                 Ok(self.inconclusive(NO_TIME))
             }
+            Stop::NeedsFastBuild => {
+                self.emitter.send(Event::NeedsFastBuild);
+                self.emitter.send(Event::Postponed);
+                Ok(self.inconclusive("not explored: the run has ended before the test was optimised"))
+            }
             Stop::Error(error) => Err(error),
         }
     }
@@ -136,6 +155,21 @@ impl Session<'_> {
                 "does it leave data in {}? Clean up first, use random names, or give the server a `reset` command in {FILE}",
                 server.address
             ),
+        }
+    }
+
+    /// Says how many incidents the fast build has run, and whether it has differed from the ordinary build.
+    fn describe_fast_build(&self, statement: &mut Statement) {
+        let Server { fast_executions, difference, .. } = &self.driver.runner;
+        if *fast_executions > 0 {
+            statement.lines.push(format!("the fast build ran {}", count(*fast_executions, "execution")));
+        }
+        match difference {
+            Some(Comparison::FailureDoesNotRepeat) => {
+                statement.doubts.insert(0, FAST_FAILURE_DOES_NOT_REPEAT.to_owned())
+            }
+            Some(Comparison::OtherSteps) => statement.lines.push(BUILDS_DIFFER.to_owned()),
+            Some(Comparison::Same) | None => {}
         }
     }
 
@@ -159,6 +193,7 @@ impl Session<'_> {
         statement
             .lines
             .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));
+        self.describe_fast_build(&mut statement);
         if let Some(why) = &self.driver.outside.refusal {
             statement.doubts.retain(|doubt| !doubt.ends_with(why));
             statement.doubts.insert(0, format!("under some schedules {why}"));

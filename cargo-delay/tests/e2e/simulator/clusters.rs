@@ -62,7 +62,7 @@ fn random_incidents_have_each_kind_of_outage() {
 fn an_outage_is_a_risk_until_the_test_states_its_limits() {
     explore("100", "clusters::risky::downtime --deny risks").ends_with(0).says(&[
         "RISK",
-        " schedules",
+        " other schedules",
         "FINDING",
         "risk `outages`",
         "calls `limit_outages(Duration::from_millis(",
@@ -76,7 +76,7 @@ fn an_outage_is_a_risk_until_the_test_states_its_limits() {
 fn cores_do_not_change_a_finding() {
     let [one, three] = [1, 3].map(|jobs| {
         let outcome = explore("500", &format!("clusters::limited::overtaking --jobs {jobs}")).ends_with(100);
-        outcome.stderr.lines().find(|line| line.contains("random incident")).unwrap().to_owned()
+        outcome.stderr.lines().rfind(|line| line.contains("random incident")).unwrap().to_owned()
     });
     assert_eq!(one, three);
 }

@@ -5,7 +5,7 @@ use crate::support::{
     unchanged::package_depending,
 };
 use regex_lite::Regex;
-use std::fs;
+use std::{fs, path::Path};
 
 fn run(project: &Project, edits: &str, words: &str, test: Option<&str>) -> Outcome {
     let mut command = project.command(&words.split(' ').collect::<Vec<_>>());
@@ -58,12 +58,42 @@ fn check_the_report_of_a_script(project: &Project) {
     hidden.says(&["sends 5 bytes"]).does_not_say("`entry`");
 }
 
+/// The statement of a passing search of `pinned_read`, and the sum of the steps of its executions.
+fn passing_search(project: &Project) -> (Vec<String>, String) {
+    let outcome = run(project, "fix", "test pinned_read --samples 200 --report report.json -v", None).ends_with(0);
+    let lines = outcome.stderr.lines().filter(|line| line.contains(" incidents") || line.contains(" faults"));
+    let steps = Regex::new(r#""steps": *\d+"#).unwrap().find(&project.read("report.json")).unwrap().as_str().to_owned();
+    (lines.map(str::to_owned).collect(), steps)
+}
+
+fn check_the_fast_build(project: &Project, fast: &Path) {
+    let with_link = |edits: &str, words: &str| {
+        let mut command = project.command(&words.split(' ').collect::<Vec<_>>());
+        command.env("EDITS", edits).env("FAST_BUILD", fast);
+        project.outcome(command)
+    };
+    let in_ordinary_build = passing_search(project);
+    with_link("", "test waits_for_its --budget 1h").ends_with(100).says(&[
+        "Optimising incidents for random incidents",
+        "Minimising",
+        "a panic at src/incidents.rs:",
+        "FAIL",
+        "a connect fails",
+    ]);
+    assert_eq!(passing_search(project), in_ordinary_build);
+    let differing = with_link("differ", "test waits_for_its --samples 400 --without risks -v");
+    differing.says(&["OPEN", "the fast build ran", "did not repeat in the ordinary build"]).does_not_say("Optimising");
+}
+
 #[test]
 fn an_incident_is_told_with_its_messages_and_its_pin_follows_edits() {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
     let project = package_depending("incidents", &source, "mod incidents;", "\ntempfile = '3'");
     project.write("src/incidents.rs", include_str!("../../unchanged/incidents.rs"));
+    let fast = project.binary().with_extension("fast");
+    let _ = fs::remove_file(&fast);
     check_the_report_of_a_script(&project);
+    check_the_fast_build(&project, &fast);
 
     let found = run(&project, "", "test pinned_ --samples 1000", None).ends_with(100).stderr;
     has_in_order(

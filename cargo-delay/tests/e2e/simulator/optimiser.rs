@@ -46,8 +46,7 @@ fn a_hot_dependency_is_optimised_and_keeps_its_steps() {
     let ledger = Project::without_delay("ledger", LEDGER, "");
     let dependency = format!("ledger = {{ path = '{}' }}", ledger.path("").display());
     let project = Project::without_delay("deposits", DEPOSITS, &dependency);
-    let hot = Project::target().join("delay/.tokio/build/hot-crates");
-    let _ = ["ledger", "deposits"].map(|name| fs::remove_file(hot.join(name)));
+    let _ = fs::remove_file(Project::target().join("delay/.tokio/build/hot-crates/ledger"));
     let trace = Project::trace("deposits", "deposits__deposits_add_up");
     let without_date = || {
         let text = fs::read_to_string(&trace).unwrap();
@@ -57,11 +56,6 @@ fn a_hot_dependency_is_optimised_and_keeps_its_steps() {
     let unoptimised = without_date();
     assert!(unoptimised.contains("Ledger::"), "{unoptimised}");
     project.delay(&["test", "--budget", "10m"]).ends_with(100).says(&["Optimising ledger", "FAIL"]);
-    assert_eq!(without_date(), unoptimised);
-    // A cluster asks for the test's own crate too.
-    fs::write(hot.join("deposits"), "").unwrap();
-    let again = project.delay(&["test", "--budget", "10m"]).ends_with(100).says(&["Compiling deposits"]);
-    again.does_not_say("Optimising").does_not_say("could not optimise");
     assert_eq!(without_date(), unoptimised);
     // Only an optimised build inlines the closure.
     let bytes = fs::read(project.binary()).unwrap();

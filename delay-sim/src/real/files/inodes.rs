@@ -7,7 +7,7 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::OsStr,
-    fs::{File, Metadata},
+    fs::File,
     io,
     ops::Range,
     os::{
@@ -27,6 +27,8 @@ const HANDLES_WITHIN_LIMIT: usize = 128;
 pub(crate) struct Inodes {
     /// Opened with `O_PATH`. An inode's number is not reused while it has a handle.
     handles: BTreeMap<Inode, File>,
+    /// The files whose handles have been opened again for reading.
+    readable: BTreeSet<Inode>,
     needed: usize,
     is_limit_raised: bool,
 }
@@ -72,9 +74,8 @@ impl Inodes {
         self.keep(open_handle(path, 0)?)
     }
 
-    /// The same for a `path` with this `metadata`. That takes no system call if its inode is held already.
-    pub(super) fn hold_known(&mut self, path: &Path, metadata: &Metadata) -> io::Result<Inode> {
-        let inode = (metadata.dev(), metadata.ino());
+    /// The same for a `path` that leads to `inode`. That takes no system call if the inode is held already.
+    pub(super) fn hold_known(&mut self, path: &Path, inode: Inode) -> io::Result<Inode> {
         if self.handles.contains_key(&inode) { Ok(inode) } else { self.hold(path) }
     }
 
@@ -98,6 +99,7 @@ impl Inodes {
         if self.handles.len() >= HANDLES_MIN.max(2 * self.needed) {
             let needed = needed();
             self.handles.retain(|inode, _| needed.contains(inode));
+            self.readable.retain(|inode| needed.contains(inode));
             self.needed = needed.len();
         }
     }
@@ -110,19 +112,29 @@ impl Inodes {
         })
     }
 
-    pub(super) fn image(&self, file: Inode, bytes: Range<u64>) -> io::Result<Image> {
-        read_image(&self.path(file), bytes)
+    pub(super) fn image(&mut self, file: Inode, bytes: Range<u64>) -> io::Result<Image> {
+        if !self.readable.contains(&file) {
+            // The handle keeps its number, so that the program's descriptors keep theirs.
+            let (reader, handle) = (File::open(self.path(file))?, self.handle(file));
+            // SAFETY: both descriptors are open and belong to the simulator.
+            if unsafe { libc::dup3(reader.as_raw_fd(), handle.as_raw_fd(), libc::O_CLOEXEC) } < 0 {
+                return Err(io::Error::last_os_error());
+            }
+            self.readable.insert(file);
+        }
+        read_image(self.handle(file), bytes)
     }
 }
 
-/// Reads the blocks that overlap `bytes`. Holes are skipped, since logs are often large and sparse.
-pub(super) fn read_image(path: &Path, bytes: Range<u64>) -> io::Result<Image> {
-    let file = File::open(path)?;
+/// Reads the blocks that overlap `bytes`. In a long range, holes are skipped, since logs are often large and sparse.
+pub(super) fn read_image(file: &File, bytes: Range<u64>) -> io::Result<Image> {
+    let is_short = bytes.end.saturating_sub(bytes.start) <= BLOCK_BYTES;
     let mut image = Image { length: file.metadata()?.len(), blocks: BTreeMap::new() };
     let mut offset = bytes.start - bytes.start % BLOCK_BYTES;
     while offset < bytes.end.min(image.length) {
         // SAFETY: the descriptor is open.
-        let data = unsafe { libc::lseek64(file.as_raw_fd(), offset as i64, libc::SEEK_DATA) };
+        let seek_data = || unsafe { libc::lseek64(file.as_raw_fd(), offset as i64, libc::SEEK_DATA) };
+        let data = if is_short { offset as i64 } else { seek_data() };
         let start = match u64::try_from(data) {
             Ok(data) => data - data % BLOCK_BYTES,
             Err(_) if errno() == libc::ENXIO => break,

@@ -135,7 +135,7 @@ impl Files {
 
     /// From now on, the stores to `file` are changes of `host` at this `site`.
     fn watch_stores(&mut self, scheduler: &Scheduler, file: Inode, host: usize, site: Site) {
-        let inodes = &self.inodes;
+        let inodes = &mut self.inodes;
         let (path, copy) = (inodes.path(file), inodes.image(file, WHOLE));
         if let Some(copy) = self.or_obstruct(scheduler, copy) {
             let call = present_call(scheduler, || {

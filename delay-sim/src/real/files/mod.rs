@@ -36,7 +36,7 @@ use std::{
     ffi::{CStr, OsStr},
     fs,
     ops::Range,
-    os::unix::ffi::OsStrExt as _,
+    os::unix::{ffi::OsStrExt as _, fs::MetadataExt as _},
     path::{Path, PathBuf},
 };
 
@@ -158,9 +158,21 @@ impl Files {
     ) -> T {
         let metadata = self.records(scheduler).then(|| path.metadata().ok()).flatten();
         let Some(metadata) = metadata.filter(fs::Metadata::is_file) else { return call() };
+        self.change_file(scheduler, (path, (metadata.dev(), metadata.ino())), bytes, action, call)
+    }
+
+    /// The same for a regular `file` whose changes are recorded, and to which `path` leads.
+    pub(crate) fn change_file<T>(
+        &mut self,
+        scheduler: &mut Scheduler,
+        (path, file): (&Path, Inode),
+        bytes: Range<u64>,
+        action: impl FnOnce(&T) -> String,
+        call: impl FnOnce() -> T,
+    ) -> T {
         self.record_stores(scheduler);
         let inodes = &mut self.inodes;
-        let before = inodes.hold_known(path, &metadata).and_then(|file| Ok((file, inodes.image(file, bytes.clone())?)));
+        let before = inodes.hold_known(path, file).and_then(|file| Ok((file, inodes.image(file, bytes.clone())?)));
         let (result, errno) = (call(), errno());
         let images = before.and_then(|(file, before)| Ok((file, before, self.inodes.image(file, bytes.clone())?)));
         if let Some((file, before, after)) = self.or_obstruct(scheduler, images) {

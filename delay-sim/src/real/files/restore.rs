@@ -112,7 +112,7 @@ pub(super) fn renew_inode(path: &Path) -> io::Result<()> {
 }
 
 fn copy(from: &Path, to: &Path, permissions: Permissions) -> io::Result<()> {
-    let (image, file) = (read_image(from, WHOLE)?, File::create_new(to)?);
+    let (image, file) = (read_image(&File::open(from)?, WHOLE)?, File::create_new(to)?);
     image.blocks.iter().try_for_each(|(index, bytes)| file.write_all_at(bytes, index * BLOCK_BYTES))?;
     file.set_len(image.length)?;
     file.set_permissions(permissions)

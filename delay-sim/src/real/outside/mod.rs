@@ -382,6 +382,21 @@ impl Outside {
         self.deliver_simulated(scheduler)
     }
 
+    /// The same when all processes wait, or after a call on a file. Either can change a real descriptor that is in use.
+    pub(crate) fn deliver_rechecking(&mut self, scheduler: &mut Scheduler) -> bool {
+        if self.has_started_child {
+            self.quiet_epolls.note_real_use();
+        }
+        self.quiet_epolls.clear_if_in_use();
+        self.deliver_simulated(scheduler)
+    }
+
+    /// Passes on the result of such a call.
+    pub(crate) fn delivered_rechecking<T>(&mut self, scheduler: &mut Scheduler, result: T) -> T {
+        self.deliver_rechecking(scheduler);
+        result
+    }
+
     /// The same after an event that has changed no real descriptor.
     pub(crate) fn deliver_simulated(&mut self, scheduler: &mut Scheduler) -> bool {
         let errno = errno();

@@ -1,0 +1,82 @@
+//! The *fast build*: a second binary of a test, in which all crates are optimised and inlined. It runs random incidents.
+//!
+//! The hooks on atomic operations are inserted before any optimisation, so both binaries take the same steps. The stacks differ,
+//! so the fast build runs only the schedules that need no stack. Reports, traces and pins always come from the ordinary build.
+//!
+//! Both builds share one target directory. They differ in one key of cargo's profile, which build scripts and macros do not
+//! inherit. So cargo keeps two copies of each crate under test, and compiles and runs each build script only once.
+
+use crate::{
+    build::{self, binary::TestBinary, instrument, workspace::Workspace, wrapper::NO_LINTS},
+    cli::cargo::CargoArgs,
+    exit::error::Error,
+};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+/// The `codegen-units` by which the wrapper of rustc recognises a crate of the fast build. No real profile has this number.
+pub(super) const MARKER: &str = "40503";
+
+/// The flags that turn an unoptimised crate into one of the fast build. One codegen unit allows the most inlining. A crate that
+/// `is_local` keeps several, so that an edit recompiles only some of them.
+pub(super) fn flags(is_local: bool) -> Vec<String> {
+    let fixed = [
+        "-Copt-level=2",
+        "-Cno-prepopulate-passes",
+        "-Clto=off",
+        "-Cdebuginfo=0",
+        if is_local { "-Ccodegen-units=16" } else { "-Ccodegen-units=1" },
+        // Panics are told apart by their return addresses.
+        "-Cllvm-args=-enable-tail-merge=false",
+        // The ordinary build has shown the warnings.
+        NO_LINTS,
+    ];
+    let passes = format!("-Cpasses=always-inline function({}) default<O2>", instrument::hook_passes());
+    fixed.map(str::to_owned).into_iter().chain([passes]).collect()
+}
+
+/// The link to the fast build of the `ordinary` binary.
+fn link(ordinary: &Path) -> PathBuf {
+    ordinary.with_extension("fast")
+}
+
+/// The fast build of the `ordinary` binary, unless there is none or the code has changed since.
+pub(crate) fn find(ordinary: &Path) -> Option<PathBuf> {
+    let link = link(ordinary);
+    let [linked, built] = [&link, ordinary].map(|path| path.symlink_metadata().and_then(|it| it.modified()).ok());
+    (linked? >= built? && link.exists()).then_some(link)
+}
+
+fn replace_link(ordinary: &Path, fast: &Path) -> io::Result<()> {
+    let link = link(ordinary);
+    let _ = fs::remove_file(&link);
+    #[cfg(unix)]
+    return std::os::unix::fs::symlink(fast, link);
+    #[cfg(not(unix))]
+    return fs::copy(fast, link).map(drop);
+}
+
+/// Makes the fast builds of the `ordinary` binaries. `cargo` returns the call of cargo for some arguments.
+pub(super) fn build(
+    workspace: &Workspace,
+    ordinary: &[&TestBinary],
+    arguments: &CargoArgs,
+    cargo: impl FnOnce(&CargoArgs) -> Command,
+) -> Result<(), Error> {
+    let is_wanted = |id: String| ordinary.iter().any(|binary| binary.id == id);
+    let targets = workspace.targets().filter(|(package, it)| is_wanted(build::binary_id(package, &it.name, &it.kind)));
+    let mut arguments = arguments.clone();
+    arguments.select(&targets.map(|(_, target)| target).collect::<Vec<_>>());
+    let mut command = cargo(&arguments);
+    command.arg(format!("--config=profile.{}.codegen-units={MARKER}", arguments.profile()));
+    for fast in build::binaries(workspace, &build::run_cargo(command)?, &arguments, |_| true) {
+        if let Some(TestBinary { path, .. }) = ordinary.iter().find(|binary| binary.id == fast.id) {
+            replace_link(path.as_ref(), fast.path.as_ref())
+                .map_err(|error| Error::File { path: path.into(), error })?;
+        }
+    }
+    Ok(())
+}
