@@ -1,8 +1,19 @@
-//! The bug and the limits on faults, which `compare` passes to both tools in the same variables.
+//! What both tools run. `compare` chooses the Raft with a feature, and passes the bug and the limits on faults in variables.
 
 use crate::raft::Bug;
 
-pub const NAMES: [&str; 3] = ["n0", "n1", "n2"];
+#[cfg(feature = "openraft")]
+pub use crate::openraft::serve;
+#[cfg(not(feature = "openraft"))]
+pub use crate::raft::serve;
+
+/// openraft gets five nodes, and its faults begin once it has answered a first request.
+pub const IS_OPENRAFT: bool = cfg!(feature = "openraft");
+pub const NAMES: &[&str] = if IS_OPENRAFT { &["n0", "n1", "n2", "n3", "n4"] } else { &["n0", "n1", "n2"] };
+
+pub fn servers() -> Vec<String> {
+    NAMES.iter().map(|name| format!("{name}:7000")).collect()
+}
 
 #[derive(Clone, Copy)]
 pub struct Case {

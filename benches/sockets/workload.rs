@@ -50,6 +50,11 @@ impl Client<'_> {
     }
 }
 
+/// Returns once the cluster has answered a read.
+pub async fn await_start(servers: &[String]) {
+    Client { servers, current: 0, stream: None }.call([GET, 1, 0]).await;
+}
+
 pub async fn run(servers: &[String]) {
     let [mut writer, mut reader] = [0, 1].map(|current| Client { servers, current, stream: None });
     let confirmed = Cell::new(0);

@@ -198,6 +198,7 @@ impl Budget {
             pace: self.pace,
             patience: self.patience.as_millis().try_into().unwrap_or(u32::MAX),
             probe: 0,
+            keeps_start: false,
         }
     }
 }

@@ -26,6 +26,19 @@ const LENGTH_PERCENT: u64 = 150;
 const LONG_PERIOD: u64 = 16;
 const LONG_FACTOR: u64 = 8;
 
+/// Samples share their start if that takes at least this many steps. For a shorter one, a fork costs more than it saves.
+const SHARED_START_STEPS_MIN: u32 = 10_000;
+
+/// At most this many consecutive samples share one start, and with it their seed and their explorer. It is a power of two.
+const SAMPLES_PER_START: u64 = 8;
+
+/// The first of the samples that share their start with the `nth`, and how many those are. Early samples share less, so that a
+/// short search sees many starts.
+fn group_of(nth: u64) -> (u64, u64) {
+    let size = 1 << (nth / SAMPLES_PER_START).clamp(1, SAMPLES_PER_START).ilog2();
+    (nth - nth % size, size)
+}
+
 /// The random incidents of a test, as far as they have got.
 #[derive(Debug)]
 pub(crate) struct Incidents {
@@ -33,6 +46,8 @@ pub(crate) struct Incidents {
     scale: Scale,
     /// The work of an execution without faults.
     usual_work: u64,
+    /// Several samples begin from one started cluster.
+    shares_starts: bool,
     pub(crate) samples: u64,
     /// The work of all samples so far.
     pub(crate) work: u64,
@@ -52,6 +67,7 @@ impl Incidents {
             settings,
             scale,
             usual_work,
+            shares_starts: scale.start_steps >= SHARED_START_STEPS_MIN && !execution.has(Fact::SharesFiles),
             samples: 0,
             work: 0,
             unknown,
@@ -60,7 +76,8 @@ impl Incidents {
 
     /// The sample with the number `nth`, from 1.
     pub(crate) fn sample(&self, budget: &Budget, nth: u64) -> Schedule {
-        let (lot, rank) = (mix(budget.seed, nth), nth.trailing_zeros() / LONG_PERIOD.ilog2());
+        let (first, group_size) = if self.shares_starts { group_of(nth) } else { (nth, 1) };
+        let (lot, rank) = (mix(budget.seed, first), nth.trailing_zeros() / LONG_PERIOD.ilog2());
         let work = (self.usual_work * LENGTH_PERCENT / 100).saturating_mul(LONG_FACTOR.saturating_pow(rank));
         // The rest of the steps is for telling a recovery from a hang.
         let steps = work.min((budget.max_steps / 2).into()) as u32;
@@ -71,6 +88,7 @@ impl Incidents {
             most_faults,
             has_environment: true,
             is_long: rank > 0,
+            branch: if group_size > 1 { mix(budget.seed, nth) | 1 } else { 0 },
         }));
         let explorer = budget.explorer.or(Explorer::ALL.get(lot as usize % 8).copied()).unwrap_or(Explorer::Rr);
         Schedule { draw, ..Schedule::new(Settings { explorer, ..self.settings.clone() }, lot >> u32::BITS, Vec::new()) }

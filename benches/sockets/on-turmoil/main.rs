@@ -4,6 +4,10 @@
 
 #[path = "../case.rs"]
 mod case;
+#[cfg(feature = "openraft")]
+#[path = "../openraft.rs"]
+mod openraft;
+#[cfg_attr(feature = "openraft", expect(dead_code, reason = "only its protocol is used"))]
 #[path = "../raft.rs"]
 mod raft;
 #[path = "../workload.rs"]
@@ -16,9 +20,9 @@ mod platform {
     };
 }
 
-use case::{Case, NAMES};
+use case::{Case, IS_OPENRAFT, NAMES, serve};
 use fastrand::Rng;
-use raft::{Bug, Config, serve};
+use raft::{Bug, Config};
 use std::{
     cell::RefCell,
     collections::BTreeMap,
@@ -45,10 +49,10 @@ fn start(bug: Bug, random: &mut Rng) -> Sim<'static> {
         .simulation_duration(Duration::from_secs(600))
         .max_message_latency(Duration::from_millis(1 << random.u32(..7)))
         .build();
-    let (servers, on_elected) = (NAMES.map(|name| format!("{name}:7000")), workload::one_leader_in_a_term());
-    for (id, name) in (0..).zip(NAMES) {
+    let (servers, on_elected) = (case::servers(), workload::one_leader_in_a_term());
+    for (id, &name) in (0..).zip(NAMES) {
         let config =
-            Config { id, servers: servers.to_vec(), dir: "/".into(), bug, seed: 0, on_elected: on_elected.clone() };
+            Config { id, servers: servers.clone(), dir: "/".into(), bug, seed: 0, on_elected: on_elected.clone() };
         let seeds = RefCell::new(random.fork());
         sim.host(name, move || {
             let config = Config { seed: seeds.borrow_mut().u64(..), ..config.clone() };
@@ -57,6 +61,14 @@ fn start(bug: Bug, random: &mut Rng) -> Sim<'static> {
                 Ok(())
             }
         });
+    }
+    if IS_OPENRAFT {
+        let servers = servers.clone();
+        sim.client("start", async move {
+            workload::await_start(&servers).await;
+            Ok(())
+        });
+        sim.run().unwrap();
     }
     sim.client("test", async move {
         workload::run(&servers).await;
@@ -75,15 +87,15 @@ fn run(Case { bug, mut partitions, mut crashes }: Case, seed: u64) -> turmoil::R
     let (mut held, mut down) = (BTreeMap::new(), BTreeMap::new());
     for tick in 0.. {
         if tick >= first && partitions + crashes > 0 && random.u32(..gap) == 0 {
-            let (a, end) = (random.usize(..3), tick + (1 << random.u32(..9)));
+            let (a, end) = (random.usize(..NAMES.len()), tick + (1 << random.u32(..9)));
             if random.u32(..partitions + crashes) < crashes {
                 crashes -= 1;
                 sim.crash(NAMES[a]);
                 down.insert(a, end);
             } else {
                 partitions -= 1;
-                // One link or both. `Sim::partition` would lose TCP segments for good, where a real network sends them again.
-                for b in (1..=random.usize(1..=2)).map(|distance| (a + distance) % 3) {
+                // Some links or all. `Sim::partition` would lose TCP segments for good, where a real network sends them again.
+                for b in (1..=random.usize(1..NAMES.len())).map(|distance| (a + distance) % NAMES.len()) {
                     sim.hold(NAMES[a], NAMES[b]);
                     held.insert((a.min(b), a.max(b)), end);
                 }

@@ -2,7 +2,7 @@
 
 use std::{env, fs, io::{self, Write as _}, time::Duration};
 use tokio::{
-    delay::{Fault, Node, faults, limit_outages},
+    delay::{Fault, Node, explore_from_here, faults, limit_outages, sometimes},
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream, UdpSocket},
     time::sleep,
@@ -91,6 +91,47 @@ async fn waits_for_its_fast_build() {
     }
     let connected = TcpStream::connect((leader, 80)).await.is_ok();
     assert!(connected || !may_fail, "a connect fails");
+}
+
+/// Appends each request to a file that it keeps open and locked, and replaces another file. It takes long to start.
+async fn journal() -> io::Result<()> {
+    let [path, new, last] = ["journal", "new", "last"].map(|name| env::temp_dir().join(name));
+    let mut file = fs::File::create_new(&path)?;
+    file.lock()?;
+    fs::write(&last, [0])?;
+    file.sync_all().and_then(|()| fs::File::open(&last)?.sync_all())?;
+    fs::File::open(env::temp_dir())?.sync_all()?;
+    (0..10_000).for_each(|_| drop(std::sync::Mutex::new(0).lock()));
+    let (listener, mut requests) = (TcpListener::bind("0.0.0.0:80").await?, Vec::new());
+    loop {
+        let mut client = listener.accept().await?.0;
+        let Ok(request) = client.read_u32().await else { continue };
+        if !has("read-only") {
+            assert_eq!((fs::read(&path)?, fs::read(&last)?), (requests.clone(), vec![requests.len() as u8]));
+            requests.push(request as u8);
+            file.write_all(&[request as u8])?;
+            fs::write(&new, [requests.len() as u8]).and_then(|()| fs::rename(&new, &last))?;
+        }
+        assert!(fs::File::open(&path)?.try_lock().is_err(), "the lock is gone");
+        // Closing the file releases its lock.
+        drop(file);
+        file = fs::File::options().append(true).open(&path)?;
+        file.try_lock()?;
+        _ = client.write_u16(0).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shares_its_start() {
+    Node::start("a", async || journal().await.unwrap());
+    let parent = std::os::unix::process::parent_id();
+    explore_from_here();
+    sometimes!(parent != std::os::unix::process::parent_id(), "an incident begins from a kept start");
+    faults(Fault::Drop, 2);
+    limit_outages(10 * TICK, TICK);
+    for request in 1..5 {
+        call("a", request).await;
+    }
 }
 
 async fn store() -> io::Result<()> {

@@ -2,8 +2,8 @@
 
 use super::fake::{Fake, statement, survey};
 use crate::{budget::Budget, driver::Driver, survey::Stop};
-use delay_sim::wire::{Draw, Fact};
-use std::time::Duration;
+use delay_sim::wire::{Draw, Fact, Schedule};
+use std::{collections::HashSet, time::Duration};
 
 /// A correct cluster with 150 racing lines, each of whose executions takes this long.
 fn cluster(milliseconds: u64) -> Fake {
@@ -44,6 +44,19 @@ fn the_other_searches_get_an_eighth_of_a_budget_and_the_claim_says_so() {
     assert!(statement.summary().contains("at only some places") && statement.doubts.is_empty(), "{statement:?}");
     // The baseline has its turn after the first 30 seconds.
     assert!(fake.log[70..75].iter().all(|it| it.draw.is_none()));
+}
+
+#[test]
+fn incidents_share_only_a_long_start_and_each_has_its_own_faults() {
+    let starts = |start_steps| {
+        let budget = Budget { samples: Some(127), max_delays: Some(1), ..Budget::default() };
+        let (_, mut fake) = statement(Fake { start_steps, ..cluster(20) }, budget);
+        fake.log.retain(|it| matches!(it.draw, Some(Draw::Sample(_))));
+        assert_eq!(fake.log.iter().collect::<HashSet<_>>().len(), 127);
+        fake.log.chunk_by(Schedule::shares_start_with).map(<[_]>::len).collect::<Vec<_>>()
+    };
+    assert_eq!(starts(100), [1; 127]);
+    assert_eq!(starts(100_000), [&[1; 15][..], &[2; 8], &[4; 8], &[8; 8]].concat());
 }
 
 #[test]

@@ -26,6 +26,8 @@ pub(super) struct Fake {
     /// The steps and the real time that each execution reports.
     pub(super) steps: u32,
     pub(super) cost: Duration,
+    /// The steps before `explore_from_here`, if incidents can begin from there.
+    pub(super) start_steps: u32,
     /// The real time that a narrated execution needs beyond `cost`.
     pub(super) narration_cost: Duration,
     /// What its server costs in each execution, in steps.
@@ -55,6 +57,7 @@ impl Fake {
             places,
             steps: places,
             cost,
+            start_steps: 0,
             narration_cost: Duration::ZERO,
             outside_work: 0,
             facts,
@@ -136,7 +139,7 @@ impl Runner for Fake {
         let conditions =
             (Fact::Conditions, (self.evaluates)(&schedule).iter().map(|it| it.to_string() + "\t").collect());
         let outside_work = (self.outside_work > 0).then(|| (Fact::OutsideWork, self.outside_work.to_string()));
-        let scale = Scale { calls: 100, ..Scale::default() };
+        let scale = Scale { calls: 100, start_steps: self.start_steps, ..Scale::default() };
         let scale = (requested.draw == Some(Draw::Measure)).then(|| (Fact::Scale, scale.to_string()));
         let digest = if self.is_deterministic { 0 } else { self.log.len() as u64 };
         let execution = Execution {

@@ -1,7 +1,11 @@
 //! The calls that lock files. A thread that has to wait for a lock blocks in the simulation, and not in the kernel.
 
 use super::descriptors::{Descriptor, fcntl};
-use crate::{machine::errno::errno, real::descriptor, scheduler::Wait};
+use crate::{
+    machine::errno::errno,
+    real::{descriptor, files::locks::Held},
+    scheduler::Wait,
+};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum LockRequest {
@@ -12,7 +16,8 @@ enum LockRequest {
 
 impl Descriptor<'_> {
     /// Repeats `attempt`, which takes or releases a lock on this file without blocking, for as long as the program's call would block.
-    fn lock(&mut self, request: LockRequest, attempt: impl Fn() -> i32) -> i32 {
+    /// Only `flock` has an `operation`.
+    fn lock(&mut self, request: LockRequest, operation: Option<i32>, attempt: impl Fn() -> i32) -> i32 {
         let fd = self.fd;
         self.sim.before_file_use();
         let (inode, host) = (descriptor::status(fd).st_ino, self.sim.scheduler.me().host);
@@ -29,7 +34,7 @@ impl Descriptor<'_> {
             }
         }
         if request != LockRequest::Release {
-            self.sim.files.locks.hold(fd, inode, host);
+            self.sim.files.locks.hold(fd, Held { inode, host, operation });
         }
         self.sim.made_room(false, 0)
     }
@@ -45,7 +50,7 @@ impl Descriptor<'_> {
             libc::F_OFD_SETLKW => LockRequest::Wait,
             _ => LockRequest::Try,
         };
-        self.lock(request, || fcntl::real(fd, libc::F_OFD_SETLK, range.expose_provenance()))
+        self.lock(request, None, || fcntl::real(fd, libc::F_OFD_SETLK, range.expose_provenance()))
     }
 }
 
@@ -56,6 +61,6 @@ wrap! {
             _ if operation & libc::LOCK_NB != 0 => LockRequest::Try,
             _ => LockRequest::Wait,
         };
-        Descriptor { sim, fd }.lock(request, || libc::flock(fd, operation | libc::LOCK_NB))
+        Descriptor { sim, fd }.lock(request, Some(operation), || libc::flock(fd, operation | libc::LOCK_NB))
     }
 }

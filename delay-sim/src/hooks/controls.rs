@@ -2,9 +2,10 @@
 
 use super::{script::follow_script, slice::Slice};
 use crate::{
-    devices::{fault_points::Before, hosts::NodeEnd, incident::Injector},
+    devices::{fault_points::Before, hosts::NodeEnd},
     machine::frames,
     scheduler::{Wait, budgets::OutageLimits},
+    server::start,
     turns::{Sim, crashes::Node, incident::Faults},
     wire::{Act, Control, Fact, Fault, Kind, Rule, parse_fault},
 };
@@ -43,7 +44,8 @@ impl Sim {
                 self.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
                 self.scheduler.history.log.explore_from_here();
                 self.scheduler.budgets.applicable.clear();
-                self.devices.injector.iter_mut().for_each(Injector::end_set_up);
+                start::reach(self);
+                self.devices.injector.iter_mut().for_each(|it| it.end_set_up(&self.scheduler.schedule));
             }
             (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),

@@ -108,6 +108,15 @@ fn grow_heap() {
     }
 }
 
+/// Asks the kernel to back `malloc`'s reserve with huge pages. They are quicker to fill, and a fork copies fewer page tables.
+pub(crate) fn use_huge_pages() {
+    // SAFETY: the first call only reads the end of the heap, and the advice changes no contents.
+    unsafe {
+        let reserve = libc::sbrk(0).wrapping_byte_sub(HEAP_RESERVE_BYTES as usize);
+        libc::madvise(reserve, HEAP_RESERVE_BYTES as usize, libc::MADV_HUGEPAGE);
+    }
+}
+
 impl Snapshot {
     /// Copies the memory, apart from the `unused` parts. Returns `None` if there is too much of it.
     ///

@@ -28,6 +28,10 @@ impl QuietEpolls {
         self.has_real_use = true;
     }
 
+    pub(crate) fn has_real_use(&self) -> bool {
+        self.has_real_use
+    }
+
     pub(crate) fn clear_if_in_use(&mut self) {
         if self.has_real_use {
             self.clear();

@@ -21,7 +21,7 @@ const SHORT_TURN_STEPS: u32 = 256;
 /// The steps of the present turn that need less work.
 #[derive(Default)]
 pub(super) struct ShortTurn {
-    /// The last step at which the process is not suspected of spinning.
+    /// The last step at which the process is neither suspected of spinning, nor interrupted by the kernel.
     pub(super) end: u32,
     /// Up to this step, an atomic operation has only to be counted.
     quiet_end: u32,

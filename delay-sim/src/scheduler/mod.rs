@@ -184,7 +184,7 @@ pub(crate) struct Scheduler {
     pub(crate) is_light: bool,
     pub(crate) is_incident: bool,
     short_turn: ShortTurn,
-    /// A hash of the process and the step of each turn.
+    /// A hash of the process and the time of each turn. Steps would not do, since addresses decide how many a contended lock takes.
     pub(crate) turns_digest: u64,
     pub(crate) processes: Vec<Process>,
     /// The index of the running process.
@@ -417,7 +417,7 @@ impl Scheduler {
         self.current = next;
         self.me().is_delayed = false;
         self.me().turns += 1;
-        self.turns_digest = mix(self.turns_digest, u64::from(self.steps) << 32 | self.current as u64);
+        self.turns_digest = mix(self.turns_digest, mix(self.clock.now(), self.current as u64));
         self.short_turn = ShortTurn::begin(self);
         self.resume_cause();
         self.delays.sweep.begin_turn(self.current as u32, self.queue.len());

@@ -269,13 +269,13 @@ impl Scheduler {
     }
 }
 
-/// Puts the running process back in the queue, if another is starving or the kernel has news.
+/// Puts the running process back in the queue, if another is starving, or if the kernel has news during a long turn.
 #[cold]
 fn has_kept_others_waiting(scheduler: &mut Scheduler) -> bool {
     scheduler.expire();
     let starving = scheduler.queue.promote_starving(scheduler.steps);
     let is_starving = starving.inspect(|process| scheduler.processes[*process].favours = FAVOURS).is_some();
-    let is_preempted = is_starving || scheduler.has_kernel_news();
+    let is_preempted = is_starving || scheduler.steps > scheduler.short_turn.end && scheduler.has_kernel_news();
     if is_preempted {
         scheduler.enqueue(scheduler.current, if is_starving { Turn::Next } else { Turn::First });
     }

@@ -8,6 +8,7 @@
 mod profile;
 mod runner;
 mod signals;
+pub(crate) mod start;
 mod watch;
 
 use crate::{
@@ -21,6 +22,7 @@ use crate::{
     wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
 };
 use libc::c_char;
+use runner::Server;
 use std::{
     env,
     ffi::{CStr, OsStr, OsString},
@@ -141,14 +143,15 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     wrap::find_all();
     frames::remember_main_stack();
     let board = Board::new()?;
-    runner::serve(replies, board);
+    let server = start::SERVER.get_or_init(|| Server { requests, replies, board });
+    server.serve();
     heap::begin_execution();
-    let (schedule, limits) = next_request(requests, board)?;
+    let (schedule, limits) = next_request(server)?;
     begin(Scheduler::new(schedule, limits, functions), &output)
 }
 
 /// Ends this process if there is no further request, or if cargo-delay asks for a new process with an empty line.
-fn next_request(requests: &File, board: &Board) -> io::Result<(Schedule, Limits)> {
+fn next_request(&Server { requests, board, .. }: &Server) -> io::Result<(Schedule, Limits)> {
     let mut line = String::new();
     // cargo-delay waits for each answer, so the buffer holds no more than this line.
     let request = BufReader::new(requests).read_line(&mut line).and_then(|_| parse(&line));
@@ -157,6 +160,7 @@ fn next_request(requests: &File, board: &Board) -> io::Result<(Schedule, Limits)
         board.close();
     }
     if line.trim_end().is_empty() {
+        board.set_has_start(false);
         // SAFETY: it has no preconditions.
         unsafe { libc::_exit(0) };
     }
@@ -178,6 +182,9 @@ unsafe fn begin(scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
     if scheduler.limits.is_profiled {
         snapshot::spend();
         profile::start();
+    }
+    if scheduler.limits.keeps_start {
+        snapshot::use_huge_pages();
     }
     drop(output);
     if !gates::are_coroutines() {

@@ -11,7 +11,7 @@
 //! donors, which is all that coroutines need. glibc's `fork` would hand those stacks to new threads, so it cannot be used.
 //!
 //! # Conditions
-//! - The process has no thread but this one and the donors. A library's constructor may have started one. [`serve`] checks that,
+//! - The process has no thread but this one and the donors. A library's constructor may have started one. [`Server::serve`] checks that,
 //!   and then uses real threads and glibc's `fork`. The server checks the number again before its first `clone`.
 //! - Handlers of `pthread_atfork` do not run. Assumed: before `main`, no library holds state that needs them.
 //! - glibc's records of the threads keep the ids that those threads have in the server. Assumed: the ids serve only to tell the
@@ -44,26 +44,17 @@ static MAIN: Context = Context::at(0);
 /// The loop of a runner that has a snapshot, while an execution is under way.
 static CONTROL: Context = Context::at(0);
 
-struct Server {
-    replies: &'static File,
-    board: &'static Board,
-    unused_memory: Vec<Range<usize>>,
+/// The connection to cargo-delay, and what the server shares with its runners.
+pub(super) struct Server {
+    pub(super) requests: &'static File,
+    pub(super) replies: &'static File,
+    pub(super) board: &'static Board,
 }
 
-/// Returns at the start of each execution.
-///
-/// # Safety
-/// The caller is the main thread, before `main`. It returns many times, so the caller must own nothing outside its process's memory
-/// that an execution releases.
-pub(crate) unsafe fn serve(replies: &'static File, board: &'static Board) {
-    children::adopt_orphans();
-    if !context::is_supported() || has_foreign_thread() {
-        return Server { replies, board, unused_memory: Vec::new() }.fork_runners();
-    }
-    snapshot::grow_stack();
-    gates::spare_a_stack();
-    let server = Box::leak(Box::new(Server { replies, board, unused_memory: gates::start_pool() }));
-    context::suspend(&MAIN, context::new_stack(CONTROL_STACK_BYTES), control, ptr::from_ref(server).cast());
+/// The argument of [`control`].
+struct Control {
+    server: &'static Server,
+    unused_memory: Vec<Range<usize>>,
 }
 
 /// Whether `/proc` shows a thread that is neither the calling one nor a donor.
@@ -75,12 +66,12 @@ fn has_foreign_thread() -> bool {
 /// Runs on a stack that is not part of the snapshot.
 ///
 /// # Safety
-/// `server` points to a leaked [`Server`], and the main thread is suspended in [`MAIN`].
-unsafe extern "C" fn control(server: *const c_void) -> ! {
-    let server = &*server.cast::<Server>();
+/// `argument` points to a leaked [`Control`], and the main thread is suspended in [`MAIN`].
+unsafe extern "C" fn control(argument: *const c_void) -> ! {
+    let Control { server, unused_memory } = &*argument.cast();
     assert!(!has_foreign_thread(), "a thread that is no donor runs beside the server");
-    let snapshot = Snapshot::take(MAIN.stack_pointer(), &server.unused_memory);
-    server.fork_runners();
+    let snapshot = Snapshot::take(MAIN.stack_pointer(), unused_memory);
+    server.fork_runners(false);
     let Some((snapshot, kernel)) = snapshot.zip(KernelState::read()) else {
         snapshot::spend();
         context::switch(&CONTROL, &MAIN);
@@ -97,13 +88,47 @@ unsafe extern "C" fn control(server: *const c_void) -> ! {
 }
 
 impl Server {
-    /// Returns in each runner.
+    /// Returns at the start of each execution.
+    ///
+    /// # Safety
+    /// The caller is the main thread, before `main`. It returns many times, so the caller must own nothing outside its process's
+    /// memory that an execution releases.
+    pub(super) unsafe fn serve(&'static self) {
+        children::adopt_orphans();
+        if !context::is_supported() || has_foreign_thread() {
+            return self.fork_runners(false);
+        }
+        snapshot::grow_stack();
+        gates::spare_a_stack();
+        let argument = Box::leak(Box::new(Control { server: self, unused_memory: gates::start_pool() }));
+        context::suspend(&MAIN, context::new_stack(CONTROL_STACK_BYTES), control, ptr::from_ref(argument).cast());
+    }
+
+    /// Answers the present request, and makes this runner the server of the following ones (`start.rs`). Returns in each fork.
+    ///
+    /// # Safety
+    /// All other threads of the process are sleeping donors.
+    pub(super) unsafe fn fork_from_start(&self) {
+        self.board.set_has_start(true);
+        if !self.board.finish() || !self.answer(0) {
+            libc::_exit(0);
+        }
+        self.fork_runners(true);
+    }
+
+    /// Ends the answer to a request. Returns false if cargo-delay is gone.
+    fn answer(&self, status: i32) -> bool {
+        // A runner that was killed may have left half a line.
+        { self.replies }.write_all(format!("\n{}\n", Reply::Exit(status)).as_bytes()).is_ok()
+    }
+
+    /// Returns in each runner. `is_start` says whether this process is itself a runner, which has stopped at a start.
     ///
     /// # Safety
     /// If threads are coroutines, all other threads of the process are sleeping donors.
-    unsafe fn fork_runners(&self) {
+    unsafe fn fork_runners(&self, is_start: bool) {
         watch::hold_child_signal(true);
-        while !self.board.is_closed() {
+        while !self.board.is_closed() && self.board.has_start() == is_start {
             // glibc's `fork` would free the stacks of the donors.
             let runner = if gates::are_coroutines() {
                 libc::syscall(libc::SYS_clone, libc::SIGCHLD, 0, 0, 0, 0) as i32
@@ -121,11 +146,12 @@ impl Server {
                 }
                 _ => {}
             }
-            let status = watch::runner(runner, self.board);
+            let status = watch::runner(runner, self.board, is_start);
             children::kill_all();
-            // A runner that was killed may have left half a line.
-            let exit = format!("\n{}\n", Reply::Exit(status));
-            if self.board.clear() && { self.replies }.write_all(exit.as_bytes()).is_err() {
+            if !is_start {
+                self.board.set_has_start(false);
+            }
+            if self.board.clear() && !self.answer(status) {
                 break;
             }
         }

@@ -59,6 +59,8 @@ pub(crate) struct Board {
     milliseconds: AtomicU32,
     memory: AtomicU64,
     is_closed: AtomicBool,
+    /// A runner has stopped at a start, and watches its own forks.
+    has_start: AtomicBool,
 }
 
 impl Board {
@@ -100,10 +102,19 @@ impl Board {
     pub(super) fn is_closed(&self) -> bool {
         self.is_closed.load(SeqCst)
     }
+
+    pub(super) fn set_has_start(&self, has_start: bool) {
+        self.has_start.store(has_start, SeqCst);
+    }
+
+    pub(super) fn has_start(&self) -> bool {
+        self.has_start.load(SeqCst)
+    }
 }
 
 /// Waits for the end of a runner, and returns its status. Kills the runner if one of its executions passes a limit.
-pub(super) fn runner(runner: i32, board: &Board) -> i32 {
+/// `is_start` says whether the caller is a runner that has stopped at a start.
+pub(super) fn runner(runner: i32, board: &Board, is_start: bool) -> i32 {
     let (mut status, mut looks, mut before) = (0, 0, None);
     let (mut watched, mut started) = (Board::IDLE, Instant::now());
     let pause = libc::timespec { tv_sec: 0, tv_nsec: LOOK_EVERY.as_nanos() as i64 };
@@ -113,7 +124,7 @@ pub(super) fn runner(runner: i32, board: &Board) -> i32 {
         if unsafe { libc::sigtimedwait(&child_signal(), ptr::null_mut(), &raw const pause) } > 0 {
             continue;
         }
-        let execution = board.state.load(SeqCst);
+        let execution = if board.has_start() == is_start { board.state.load(SeqCst) } else { Board::IDLE };
         if mem::replace(&mut watched, execution) != execution || execution == Board::IDLE {
             (started, looks) = (Instant::now(), 0);
         }

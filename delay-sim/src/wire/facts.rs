@@ -121,6 +121,9 @@ named! {
         /// It may have changed a file outside `TMPDIR`, or has bound a Unix socket, so two executions cannot run at once. Only
         /// [`Draw::Measure`](super::Draw::Measure) looks at every path.
         SharesFiles = "shares-files",
+        /// It has stopped at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. With the numbers of the inodes that it
+        /// has in use, and spaces between them.
+        KeepsStart = "keeps-start",
         /// With the caller of the panic, or the callers of all such panics with spaces between them.
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.

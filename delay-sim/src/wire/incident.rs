@@ -198,6 +198,8 @@ record! {
         faults: u32,
         /// The test calls `explore_from_here`.
         skips_set_up: bool,
+        /// The steps before that call, if several incidents can begin from there; or else 0.
+        start_steps: u32,
     }
 }
 
@@ -219,6 +221,9 @@ record! {
         has_environment: bool,
         /// The first outage is to outlast all waits of the program.
         is_long: bool,
+        /// If this is not 0, it seeds the faults in place of the schedule's seed. Samples that differ only in their limits and in
+        /// this number do the same until the test calls `explore_from_here`.
+        branch: u64,
     }
 }
 

@@ -90,8 +90,8 @@ pub enum Rule {
     /// The look-up of a node ignores case, finds a node that has not started yet, and can fail as a fault. In older traces it
     /// never fails, and finds only a started node with exactly that name.
     Lookups,
-    /// In an incident, every reading of the clock takes a microsecond, and only a long turn can be a spin loop. In older traces a
-    /// reading takes that long only if the stack shows the user's own code, and every turn is checked for spinning.
+    /// In an incident, every reading of the clock takes a microsecond, and only a long turn is ever interrupted. In older traces a
+    /// reading takes that long only if the stack shows the user's own code, and every turn is checked for spinning and for packets.
     IncidentsWithoutStacks,
     /// In an incident, the eventfd that wakes a runtime is simulated. In older traces it is real, so epoll reports it first.
     SimulatedWakers,

@@ -115,6 +115,8 @@ record! {
         patience: u32,
         /// The scope of a [`Suspect`](super::Suspect), or 0. The first timer there expires before the work beside it has begun.
         probe: u64,
+        /// Stop at `explore_from_here` if possible, and run the following requests from there (`server/start.rs`).
+        keeps_start: bool,
     }
 }
 
@@ -171,6 +173,16 @@ impl Schedule {
     pub fn needs_no_stacks(&self, limits: Limits) -> bool {
         // The measurement tells timers apart by their stacks.
         self.is_light(limits) && self.draw != Some(Draw::Measure) && self.settings.follows(Rule::IncidentsWithoutStacks)
+    }
+
+    /// Whether this is one of several samples that do the same until the test calls `explore_from_here`.
+    pub fn shares_start(&self) -> bool {
+        matches!(self.draw, Some(Draw::Sample(sample)) if sample.branch != 0)
+    }
+
+    /// Whether both schedules are such samples, with the same start.
+    pub fn shares_start_with(&self, other: &Self) -> bool {
+        self.shares_start() && other.shares_start() && (self.seed, &self.settings) == (other.seed, &other.settings)
     }
 
     /// The line that asks for this execution.

@@ -1,6 +1,6 @@
 //! The *fast build*: a second binary of a test, in which all crates are optimised and inlined. It runs random incidents.
 //!
-//! The hooks on atomic operations are inserted before any optimisation, so both binaries take the same steps. The stacks differ,
+//! The hooks on atomic operations are inserted before any optimisation, so both binaries call the same hooks. The stacks differ,
 //! so the fast build runs only the schedules that need no stack. Reports, traces and pins always come from the ordinary build.
 //!
 //! Both builds share one target directory. They differ in one key of cargo's profile, which build scripts and macros do not

@@ -38,6 +38,7 @@ const LIMITS: Limits = Limits {
     pace: Pace::Virtual,
     patience: 0,
     probe: 0,
+    keeps_start: false,
 };
 
 fn run(executable: &Path, mut command: Command) -> io::Result<Observed> {

@@ -1,7 +1,8 @@
 //! The pipes to a test binary that runs schedules, and the temporary directory of those schedules.
 
+use super::saved_directory::SavedDirectory;
 use delay_driver::execution::Execution;
-use delay_sim::wire::{OUTPUT_ENV, Reply};
+use delay_sim::wire::{Fact, Limits, OUTPUT_ENV, Reply, Schedule};
 use std::{
     fs,
     io::{self, BufRead as _, BufReader, Write as _},
@@ -10,6 +11,14 @@ use std::{
 };
 use tempfile::TempDir;
 
+/// A started cluster that the test binary keeps, in order to run several incidents from there.
+struct Start {
+    /// The first of those incidents.
+    schedule: Schedule,
+    /// `None` if the directory could not be saved.
+    directory: Option<SavedDirectory>,
+}
+
 pub(super) struct Connection {
     requests: ChildStdin,
     replies: BufReader<ChildStdout>,
@@ -17,6 +26,7 @@ pub(super) struct Connection {
     pub(super) output: PathBuf,
     /// The test's `TMPDIR`.
     temporary: TempDir,
+    start: Option<Start>,
 }
 
 /// A new directory for [`Connection::open`]. All have names of one length, so that executions have the same addresses.
@@ -36,8 +46,8 @@ impl Process {
     }
 
     /// As [`Connection::ask`], but a missing answer is an error. `runner` is what cargo starts the binary with.
-    pub(super) fn ask(&mut self, request: &str, runner: &[String]) -> io::Result<Execution> {
-        if let Some(execution) = self.connection.ask(request)? {
+    pub(super) fn ask(&mut self, schedule: &Schedule, limits: Limits, runner: &[String]) -> io::Result<Execution> {
+        if let Some(execution) = self.connection.ask(schedule, limits)? {
             return Ok(execution);
         }
         let cause = runner.first().map_or_else(String::new, |runner| {
@@ -61,16 +71,41 @@ impl Connection {
         command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
-        Ok((child, Self { requests, replies: BufReader::new(replies), output, temporary }))
+        Ok((child, Self { requests, replies: BufReader::new(replies), output, temporary, start: None }))
     }
 
-    /// Empties the temporary directory, and sends a `request`. Returns `None` if the test binary has ended.
-    pub(super) fn ask(&mut self, request: &str) -> io::Result<Option<Execution>> {
+    /// Runs a `schedule`. Returns `None` if the test binary has ended.
+    pub(super) fn ask(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Option<Execution>> {
+        let keeps_start = schedule.shares_start() && schedule.is_light(limits);
+        let start = self.start.as_ref().filter(|start| keeps_start && start.schedule.shares_start_with(schedule));
+        if start.and_then(|start| start.directory.as_ref()).is_some_and(|it| it.restore().is_ok()) {
+            return self.send(&schedule.request(limits));
+        }
+        // An empty request ends the process that has run earlier executions. What a report shows must not depend on those.
+        if self.start.take().is_some() || limits.is_narrated {
+            self.send("\n")?;
+        }
+        self.empty_directory()?;
+        let execution = self.send(&schedule.request(Limits { keeps_start, ..limits }))?;
+        let Some(inodes) = execution.as_ref().and_then(|it| it.facts.get(&Fact::KeepsStart)) else {
+            return Ok(execution);
+        };
+        let in_use = inodes.split(' ').filter_map(|inode| inode.parse().ok()).collect();
+        let directory = SavedDirectory::save(self.temporary.path(), &in_use).ok();
+        self.start = Some(Start { schedule: schedule.clone(), directory });
+        self.send(&schedule.request(limits))
+    }
+
+    fn empty_directory(&self) -> io::Result<()> {
         if !fs::read_dir(&self.temporary).is_ok_and(|mut entries| entries.next().is_none()) {
             // What cannot be removed shows as a difference between executions.
             let _ = fs::remove_dir_all(&self.temporary);
             fs::create_dir_all(&self.temporary)?;
         }
+        Ok(())
+    }
+
+    fn send(&mut self, request: &str) -> io::Result<Option<Execution>> {
         // If it has ended, the missing answer says more.
         let _ = self.requests.write_all(request.as_bytes());
         let (mut execution, mut bytes) = (Execution::default(), Vec::new());

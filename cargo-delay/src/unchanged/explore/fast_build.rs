@@ -51,10 +51,15 @@ impl Ending {
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Comparison {
     Same,
-    /// The steps differ, but the ordinary build has hidden no failure.
-    OtherSteps,
+    /// The turns of the tasks differ, but the ordinary build has hidden no failure.
+    OtherTurns,
     /// The fast build has failed, and the ordinary build has not failed in the same way.
     FailureDoesNotRepeat,
+}
+
+/// Stands for the order and the times of all turns. The builds differ in a few steps, where addresses choose the buckets of a lock.
+fn turns(execution: &Execution) -> (u64, u64) {
+    (execution.totals.digest, execution.totals.nanoseconds)
 }
 
 /// For each ending that the ordinary build has confirmed, the panics of that build.
@@ -79,8 +84,8 @@ impl Endings {
         let (ending, confirmed) = (Ending::of(fast), Ending::of(ordinary));
         if ending.kind() != confirmed.kind() && ending.kind() != Ending::default().kind() {
             Comparison::FailureDoesNotRepeat
-        } else if ending.kind() != confirmed.kind() || fast.totals != ordinary.totals {
-            Comparison::OtherSteps
+        } else if ending.kind() != confirmed.kind() || turns(fast) != turns(ordinary) {
+            Comparison::OtherTurns
         } else {
             self.0.insert(ending, confirmed.panics);
             Comparison::Same
@@ -108,9 +113,9 @@ mod tests {
     use super::*;
     use delay_sim::wire::Totals;
 
-    fn execution(status: i32, steps: u32, panic: Option<&str>) -> Execution {
+    fn execution(status: i32, digest: u64, panic: Option<&str>) -> Execution {
         let facts = panic.map(|panic| (Fact::Panic, panic.to_owned())).into_iter().collect();
-        Execution { status, facts, totals: Totals { steps, ..Totals::default() }, ..Execution::default() }
+        Execution { status, facts, totals: Totals { digest, ..Totals::default() }, ..Execution::default() }
     }
 
     #[test]
@@ -127,7 +132,7 @@ mod tests {
     fn only_a_failure_that_the_ordinary_build_lacks_does_not_repeat() {
         let compare = |fast, ordinary| Endings::default().compare(&fast, &ordinary);
         assert_eq!(compare(execution(1, 5, Some("7")), execution(0, 5, None)), Comparison::FailureDoesNotRepeat);
-        assert_eq!(compare(execution(1, 5, Some("7")), execution(1, 6, Some("70"))), Comparison::OtherSteps);
-        assert_eq!(compare(execution(0, 5, Some("7")), execution(1, 5, Some("70"))), Comparison::OtherSteps);
+        assert_eq!(compare(execution(1, 5, Some("7")), execution(1, 6, Some("70"))), Comparison::OtherTurns);
+        assert_eq!(compare(execution(0, 5, Some("7")), execution(1, 5, Some("70"))), Comparison::OtherTurns);
     }
 }

@@ -33,8 +33,8 @@ const BYTES_PER_WORKER: u64 = 128 << 20;
 const RUNS_AGAIN: [Fact; 6] =
     [Fact::Deadlock, Fact::UnjoinedPanic, Fact::Unsupported, Fact::TimedOut, Fact::WantsServer, Fact::WantsRealPorts];
 
-/// The text of a request, and where to send its result.
-type Order = (String, Sender<Execution>);
+/// Schedules that share their start, each with its limits and the channel for its result. One worker runs them all.
+type Order = Vec<(Schedule, Limits, Sender<Execution>)>;
 
 /// Further processes of the test binary, each with a thread that passes orders on.
 struct Workers {
@@ -61,8 +61,10 @@ impl Workers {
         let (child, mut connection) = Connection::open(command, connection::temporary_directory(scratch)?)?;
         let work = move || {
             loop {
-                let (request, result) = queue.lock().ok()?.recv().ok()?;
-                result.send(connection.ask(&request).ok()??).ok()?;
+                let order = queue.lock().ok()?.recv().ok()?;
+                for (schedule, limits, result) in order {
+                    result.send(connection.ask(&schedule, limits).ok()??).ok()?;
+                }
             }
         };
         self.running.push((child, thread::Builder::new().spawn(work)?));
@@ -113,11 +115,17 @@ impl Lookahead {
         }
         let Some(Workers { orders: Some(orders), running, pending, .. }) = &mut self.workers else { return };
         let memory = limits.memory.min(memory / 2 / running.len() as u64);
-        for ahead in pending.len()..SCHEDULES_PER_WORKER * running.len() {
-            let (schedule, (sender, result)) = (upcoming(ahead as u64), mpsc::channel());
+        while pending.len() < SCHEDULES_PER_WORKER * running.len() {
+            let mut schedules = (pending.len() as u64..).map(upcoming);
+            let Some(first) = schedules.next() else { break };
+            let mut order = Order::new();
+            for schedule in [first.clone()].into_iter().chain(schedules.take_while(|it| it.shares_start_with(&first))) {
+                let (sender, result) = mpsc::channel();
+                order.push((schedule.clone(), Limits { memory, ..limits }, sender));
+                pending.push_back((schedule, limits, result));
+            }
             // If all workers have ended, `take` finds no result.
-            let _ = orders.send((schedule.request(Limits { memory, ..limits }), sender));
-            pending.push_back((schedule, limits, result));
+            let _ = orders.send(order);
         }
     }
 

@@ -16,6 +16,7 @@ mod lookahead;
 mod names;
 mod pasted_test;
 mod profile;
+mod saved_directory;
 mod server;
 mod session;
 mod sharing;

@@ -151,11 +151,11 @@ impl<'a> Server<'a> {
         };
         let mut execution = match (ahead, &mut fast.process) {
             (Some(execution), _) => execution,
-            (None, Some(process)) => process.ask(&schedule.request(limits), &self.job.runner)?,
+            (None, Some(process)) => process.ask(schedule, limits, &self.job.runner)?,
             (None, process) => {
                 let mut command = serving(self.job, &fast.binary, &self.gateway);
                 let started = Process::start(&mut command, connection::temporary_directory(&self.scratch)?)?;
-                process.insert(started).ask(&schedule.request(limits), &self.job.runner)?
+                process.insert(started).ask(schedule, limits, &self.job.runner)?
             }
         };
         self.fast_executions += 1;
@@ -178,11 +178,7 @@ impl<'a> Server<'a> {
     fn execute_ordinarily(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         self.prepare_servers(limits.is_narrated)?;
         let output = limits.is_narrated.then(|| self.new_output()).transpose()?;
-        // What a report shows must not depend on earlier executions, so an empty request ends the process that has run those.
-        if limits.is_narrated {
-            self.ordinary.ask("\n", &self.job.runner)?;
-        }
-        let mut execution = self.ordinary.ask(&schedule.request(limits), &self.job.runner)?;
+        let mut execution = self.ordinary.ask(schedule, limits, &self.job.runner)?;
         for Database { name, exists } in sharing::databases(&execution) {
             self.emitter.send(Event::Database { name, exists });
         }

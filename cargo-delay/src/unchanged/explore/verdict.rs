@@ -27,8 +27,7 @@ const NO_TIME: &str = "not explored: the run had no time left for this test (see
 
 const FAST_FAILURE_DOES_NOT_REPEAT: &str = "an incident failed in the fast build, but did not repeat in the ordinary build. \
                                             Does the program depend on addresses, for example through a hash map's order?";
-const BUILDS_DIFFER: &str =
-    "the fast build and the ordinary build took different steps, so later incidents ran in the ordinary build";
+const BUILDS_DIFFER: &str = "the fast build and the ordinary build ran their tasks in different orders, so later incidents ran in the ordinary build";
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
 /// valid, and runs that follow each other mostly save the same traces.
@@ -168,7 +167,7 @@ impl Session<'_> {
             Some(Comparison::FailureDoesNotRepeat) => {
                 statement.doubts.insert(0, FAST_FAILURE_DOES_NOT_REPEAT.to_owned())
             }
-            Some(Comparison::OtherSteps) => statement.lines.push(BUILDS_DIFFER.to_owned()),
+            Some(Comparison::OtherTurns) => statement.lines.push(BUILDS_DIFFER.to_owned()),
             Some(Comparison::Same) | None => {}
         }
     }

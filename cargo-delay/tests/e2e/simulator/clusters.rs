@@ -123,7 +123,14 @@ fn the_incident_that_a_sample_reports_repeats_the_sample() {
     let scale = run("", 0, Some(Draw::Measure)).0.parse().unwrap();
     for seed in 0..60 {
         // The smaller limits on steps cut outages short.
-        let sample = Sample { scale, steps: 2_000 + 100 * seed, most_faults: 9, has_environment: true, is_long: false };
+        let sample = Sample {
+            scale,
+            steps: 2_000 + 100 * seed,
+            most_faults: 9,
+            has_environment: true,
+            is_long: false,
+            branch: 0,
+        };
         let (incident, drawn) = run("", seed.into(), Some(Draw::Sample(sample)));
         assert_eq!(run(&incident, seed.into(), None).1, drawn);
     }

@@ -2,10 +2,13 @@
 
 use crate::support::{
     project::{Outcome, Project},
+    simulator::Simulator,
     unchanged::package_depending,
 };
+use delay_driver::budget::Budget;
+use delay_sim::wire::{Draw, Fact, Limits, REVISION, Reply, Sample, Schedule};
 use regex_lite::Regex;
-use std::{fs, path::Path};
+use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 
 fn run(project: &Project, edits: &str, words: &str, test: Option<&str>) -> Outcome {
     let mut command = project.command(&words.split(' ').collect::<Vec<_>>());
@@ -58,12 +61,50 @@ fn check_the_report_of_a_script(project: &Project) {
     hidden.says(&["sends 5 bytes"]).does_not_say("`entry`");
 }
 
-/// The statement of a passing search of `pinned_read`, and the sum of the steps of its executions.
-fn passing_search(project: &Project) -> (Vec<String>, String) {
-    let outcome = run(project, "fix", "test pinned_read --samples 200 --report report.json -v", None).ends_with(0);
-    let lines = outcome.stderr.lines().filter(|line| line.contains(" incidents") || line.contains(" faults"));
-    let steps = Regex::new(r#""steps": *\d+"#).unwrap().find(&project.read("report.json")).unwrap().as_str().to_owned();
-    (lines.map(str::to_owned).collect(), steps)
+/// The incident of an execution, and what stands for the order and the times of its turns. The execution must have passed.
+fn course(replies: &[Reply]) -> (String, u64, u64) {
+    let [.., Reply::Totals(totals), Reply::Exit(0)] = replies else { panic!("{replies:?}") };
+    (fact(replies, Fact::Incident).to_owned(), totals.digest, totals.nanoseconds)
+}
+
+fn fact(replies: &[Reply], wanted: Fact) -> &str {
+    let text = replies.iter().find_map(|it| match it {
+        Reply::Fact(fact, text) if *fact == wanted => Some(text),
+        _ => None,
+    });
+    text.unwrap_or_else(|| panic!("no {wanted} in {replies:?}"))
+}
+
+/// Runs the same incidents in the ordinary build, in the `fast` build, and from a start that the fast build keeps.
+fn check_that_incidents_are_the_same_everywhere(project: &Project, fast: &Path) {
+    let [mut ordinary, mut fast] = [None, Some(fast)].map(|fast| {
+        Simulator::start_with(project, "shares_its_start", |ordinary| {
+            let mut command = project.in_place(fast.map_or(ordinary, |fast| fast.to_str().unwrap()));
+            command.env("EDITS", "read-only");
+            command
+        })
+    });
+    let limits = Budget::default().limits(Duration::MAX);
+    let schedule = |explorer: &str, seed, draw| {
+        let settings = format!("tokio {explorer} as-written revision={REVISION} incident=").parse().unwrap();
+        Schedule { draw: Some(draw), ..Schedule::new(settings, seed, Vec::new()) }
+    };
+    let scale = fact(&ordinary.run(&schedule("rr", 0, Draw::Measure), limits), Fact::Scale).parse().unwrap();
+    let mut incidents = BTreeSet::new();
+    for (seed, explorer) in (0..).zip(["rr", "rtc", "prr"]) {
+        let samples = [1, 2, 3, 4, 5, 6, 7, 8].map(|branch| {
+            let sample =
+                Sample { scale, steps: 100_000, most_faults: 9, has_environment: true, is_long: false, branch };
+            schedule(explorer, seed, Draw::Sample(sample))
+        });
+        let expected = samples.each_ref().map(|it| course(&ordinary.run(it, limits)));
+        assert_eq!(samples.each_ref().map(|it| course(&fast.run(it, limits))), expected);
+        fact(&fast.run(&samples[0], Limits { keeps_start: true, ..limits }), Fact::KeepsStart);
+        assert_eq!(samples.each_ref().map(|it| course(&fast.ask(&it.request(limits)))), expected);
+        fast.end_process();
+        incidents.extend(expected.map(|(incident, ..)| incident));
+    }
+    assert!(incidents.len() >= 8, "{incidents:?}");
 }
 
 fn check_the_fast_build(project: &Project, fast: &Path) {
@@ -72,7 +113,6 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
         command.env("EDITS", edits).env("FAST_BUILD", fast);
         project.outcome(command)
     };
-    let in_ordinary_build = passing_search(project);
     with_link("", "test waits_for_its --budget 1h").ends_with(100).says(&[
         "Optimising incidents for random incidents",
         "Minimising",
@@ -80,7 +120,9 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
         "FAIL",
         "a connect fails",
     ]);
-    assert_eq!(passing_search(project), in_ordinary_build);
+    check_that_incidents_are_the_same_everywhere(project, fast);
+    // The test is open unless an incident has begun from a kept start.
+    run(project, "", "test shares_its_start --samples 100", None).ends_with(0).says(&["PASS"]).does_not_say("OPEN");
     let differing = with_link("differ", "test waits_for_its --samples 400 --without risks -v");
     differing.says(&["OPEN", "the fast build ran", "did not repeat in the ordinary build"]).does_not_say("Optimising");
 }

@@ -33,6 +33,7 @@ const SEARCHING: Limits = Limits {
     pace: Pace::Virtual,
     patience: 0,
     probe: 0,
+    keeps_start: false,
 };
 
 /// As for a report. The replies hold each event, and the process ends afterwards.

@@ -6,7 +6,7 @@ use std::{
     fs,
     io::{BufRead as _, BufReader, Lines, Write as _},
     path::PathBuf,
-    process::{Child, ChildStdout, Stdio},
+    process::{Child, ChildStdout, Command, Stdio},
 };
 
 /// One test of a package, waiting for schedules.
@@ -27,13 +27,20 @@ impl Simulator {
 
     /// The same for the first test whose name contains `filter`.
     pub(crate) fn start_matching(project: &Project, filter: &str) -> Self {
+        Self::start_with(project, filter, |ordinary| project.in_place(ordinary))
+    }
+
+    /// The same with the `command` for the path of the test's binary.
+    pub(crate) fn start_with(project: &Project, filter: &str, command: impl FnOnce(&str) -> Command) -> Self {
         let listed = project.delay(&["list", filter, "--message-format=json"]).ends_with(0).stdout;
         let test = &serde_json::from_str::<serde_json::Value>(&listed).unwrap()["tests"][0];
         let binary = test["binary-path"].as_str().unwrap().replace("TARGET", &Project::target().to_string_lossy());
         let (temporary, output) = (project.path("temporary"), project.path("output"));
-        let mut command = project.in_place(&binary);
+        let mut command = command(&binary);
         command.args(["--exact", test["name"].as_str().unwrap(), "--nocapture", "--test-threads=1", "--quiet"]);
-        command.env(MAP_ENV, PathBuf::from(binary).with_extension("code-map"));
+        // A fast build has no map.
+        let map = (command.get_program() == binary.as_str()).then(|| PathBuf::from(binary).with_extension("code-map"));
+        command.env(MAP_ENV, map.unwrap_or_default());
         command.env(OUTPUT_ENV, &output).env("TMPDIR", &temporary).env_remove("TERM");
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let replies = BufReader::new(child.stdout.take().unwrap()).lines();
@@ -55,7 +62,8 @@ impl Simulator {
         self.ask("\n");
     }
 
-    fn ask(&mut self, request: &str) -> Vec<Reply> {
+    /// Sends a request, and leaves `TMPDIR` as it is.
+    pub(crate) fn ask(&mut self, request: &str) -> Vec<Reply> {
         self.child.stdin.as_ref().unwrap().write_all(request.as_bytes()).unwrap();
         let mut replies = Vec::new();
         while !matches!(replies.last(), Some(Reply::Exit(_))) {

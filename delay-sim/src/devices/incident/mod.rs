@@ -73,9 +73,14 @@ impl Injector {
         })
     }
 
-    pub(crate) fn end_set_up(&mut self) {
+    /// The test calls `explore_from_here`. The execution may be a fork of a start, whose `schedule` has another sample than before.
+    pub(crate) fn end_set_up(&mut self, schedule: &Schedule) {
         self.measurement.iter_mut().for_each(Measurement::skip_set_up);
-        self.sampler.iter_mut().for_each(|sampler| sampler.sample.scale.skips_set_up = false);
+        let Some(sampler) = self.sampler.as_mut().filter(|it| it.sample.scale.skips_set_up) else { return };
+        if let Some(Draw::Sample(sample)) = schedule.draw.filter(|_| schedule.shares_start()) {
+            *sampler = Sampler::new(sample, sample.branch);
+        }
+        sampler.sample.scale.skips_set_up = false;
     }
 
     /// The test calls `end_faults`, which ends the outages that are in force.
@@ -135,7 +140,7 @@ impl Injector {
     /// All tasks wait. Returns a fault that is due now.
     pub(crate) fn when_idle(&mut self, scheduler: &mut Scheduler) -> Option<Injection> {
         let at = millisecond(scheduler);
-        if self.sampler.take_if(|sampler| scheduler.steps > sampler.sample.steps).is_some() {
+        if self.sampler.take_if(|it| scheduler.steps > it.sample.steps && !it.sample.scale.skips_set_up).is_some() {
             self.pending.clear();
             for index in &self.lasting {
                 let injection = &mut self.injected[*index];

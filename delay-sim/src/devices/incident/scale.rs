@@ -33,8 +33,16 @@ impl Measurement {
         }
     }
 
+    /// The test calls `explore_from_here` after these `steps`, in a state that several incidents can begin from.
+    pub(crate) fn can_share_start(&mut self, steps: u32) {
+        if !self.scale.skips_set_up {
+            self.scale.start_steps = steps;
+        }
+    }
+
     pub(super) fn skip_set_up(&mut self) {
-        (self.scale, self.first_call_at) = (Scale { skips_set_up: true, ..Scale::default() }, None);
+        self.scale = Scale { skips_set_up: true, start_steps: self.scale.start_steps, ..Scale::default() };
+        self.first_call_at = None;
     }
 
     /// The result for an execution that ends in the millisecond `now`.

@@ -91,6 +91,10 @@ impl Inodes {
         &self.handles[&inode]
     }
 
+    pub(super) fn descriptors(&self) -> BTreeSet<i32> {
+        self.handles.values().map(File::as_raw_fd).collect()
+    }
+
     pub(super) fn path(&self, inode: Inode) -> PathBuf {
         descriptor_path(self.handle(inode).as_raw_fd())
     }

@@ -9,6 +9,7 @@ mod inodes;
 pub(crate) mod locks;
 pub(crate) mod mappings;
 mod restore;
+pub(crate) mod shared;
 
 use super::descriptor;
 use crate::{

@@ -22,6 +22,7 @@ const LIMITS: Limits = Limits {
     pace: Pace::Virtual,
     patience: 0,
     probe: 0,
+    keeps_start: false,
 };
 
 /// The addresses of three words.
