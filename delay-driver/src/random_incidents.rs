@@ -32,8 +32,8 @@ const SHARED_START_STEPS_MIN: u32 = 10_000;
 /// At most this many consecutive samples share one start, and with it their seed and their explorer. It is a power of two.
 const SAMPLES_PER_START: u64 = 8;
 
-/// The first of the samples that share their start with the `nth`, and how many those are. Early samples share less, so that a
-/// short search sees many starts.
+/// Consecutive samples form groups that share a start. Returns the number of the first sample in the group of the `nth`, and the
+/// size of that group. Early groups are smaller, so that a short search still sees many different starts.
 fn group_of(nth: u64) -> (u64, u64) {
     let size = 1 << (nth / SAMPLES_PER_START).clamp(1, SAMPLES_PER_START).ilog2();
     (nth - nth % size, size)
@@ -49,7 +49,7 @@ pub(crate) struct Incidents {
     /// Several samples begin from one started cluster.
     shares_starts: bool,
     pub(crate) samples: u64,
-    /// The work of all samples so far.
+    /// The cost of all incidents so far, in steps (`allowance::work`).
     pub(crate) work: u64,
     /// The reasons why some executions had no verdict, and whether a failure of one of those would have failed the run.
     pub(crate) unknown: BTreeMap<String, bool>,

@@ -39,7 +39,7 @@ const ONE_THREAD: &str =
 
 const LEAPT: &str = "past --max-steps the clock was set forward, and no task was delayed";
 
-const FEW_INCIDENTS: &str = "the time ran out after few incidents, so rare failures are easily missed; \
+const FEW_INCIDENTS: &str = "the search ended after few incidents, so rare failures are easily missed; \
                              give the test more time with --budget, or ask for a number of incidents with --samples";
 
 const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, so single delays and faults were tried at only some places; \
@@ -184,7 +184,7 @@ impl Statement {
         let late = survey.late.iter().map(|it| (it, "with a slow task, ", denies_lateness));
         let yields = survey.yields.iter().map(|it| (it, "with forced yields, ", survey.is_denied(Risk::Yields)));
         for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late).chain(yields) {
-            let missing = missing_baseline(searched.sampler.coverage());
+            let missing = missing_baseline(searched.sampler.coverage(), !self.has_partial_baseline);
             let texts = if self.has_partial_baseline { &mut self.lines } else { &mut self.doubts };
             texts.extend(missing.map(|missing| format!("{condition}{missing} (see {option})")));
             // A schedule without a verdict matters only where its failure would have failed the run.
@@ -222,8 +222,8 @@ fn baseline_places(coverage: &Coverage) -> u64 {
     coverage.baseline().count() as u64
 }
 
-/// How far the baseline has got, unless it is complete.
-fn missing_baseline(coverage: &Coverage) -> Option<String> {
+/// How far the baseline has got, unless it is complete. `is_required` says whether a pass needs the whole baseline.
+fn missing_baseline(coverage: &Coverage, is_required: bool) -> Option<String> {
     let schedules = count(coverage.schedules, "schedule");
     if coverage.lacks_default {
         return Some("the first schedule ran out of time".to_owned());
@@ -234,10 +234,8 @@ fn missing_baseline(coverage: &Coverage) -> Option<String> {
     if !coverage.has_baseline() {
         let places = baseline_places(coverage);
         let tried = grouped(places - coverage.untried().count() as u64);
-        return Some(format!(
-            "{schedules} tried {tried} of the {} in your code that a pass needs",
-            count(places, "place")
-        ));
+        let which = if is_required { "that a pass needs" } else { "that come first" };
+        return Some(format!("{schedules} tried {tried} of the {} in your code {which}", count(places, "place")));
     }
     (!coverage.places.is_empty() && coverage.allows_no_delay).then(|| format!("no delay in {schedules}"))
 }

@@ -218,13 +218,12 @@ fn work(
         let request = delay_formats::protocol::Request::new(plan.request.clone(), overrides);
         let files = Files::new(scratch, index);
         let on_news = |story: &mut Story, progress: Option<Progress>| {
-            let failing = story.failing.take().map(|failing| RunEvent::Failing(index, failing));
-            progress
-                .map(|progress| RunEvent::Progress(index, progress))
-                .into_iter()
-                .chain(failing)
-                .map(Ok)
-                .for_each(tell);
+            if let Some(progress) = progress {
+                tell(Ok(RunEvent::Progress(index, progress)));
+            }
+            if let Some(failing) = story.failing.take() {
+                tell(Ok(RunEvent::Failing(index, failing)));
+            }
         };
         let cutoff = plan.cutoff.filter(|_| test.unchanged.is_none());
         match request
@@ -521,7 +520,7 @@ pub(crate) mod tests {
         let control =
             Control { interrupt: &interrupt, halted: AtomicBool::new(false), abandoned: AtomicBool::new(false) };
         let files = Files::new(directory.path(), 0);
-        let run = execute(&tests[0], &files, &control, None, &|_| {}).unwrap();
+        let run = execute(&tests[0], &files, &control, None, &|_, _| {}).unwrap();
         assert_eq!(run.status(), Status::Stopped);
     }
 

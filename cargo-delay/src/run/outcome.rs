@@ -23,6 +23,7 @@ const KEPT_MAX: usize = 100;
 
 /// What a test has told so far.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is set by an event of its own")]
 pub(crate) struct Story {
     /// The number the next event must have.
     next: u64,
@@ -47,7 +48,7 @@ pub(crate) struct Story {
     pub(crate) failing: Option<Failing>,
     /// It wants another turn.
     pub(crate) is_postponed: bool,
-    /// It wants a fast build of its binary before that turn.
+    /// The test wants a fast build of its binary before that turn.
     pub(crate) needs_fast_build: bool,
     /// By the title of a finding, the key that findings with the same cause share.
     pub(crate) causes: BTreeMap<String, String>,

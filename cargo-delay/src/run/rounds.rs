@@ -4,8 +4,8 @@
 //! A delay test is postponed if the provisional build is too slow for it. That result is never reported, and the test gets its whole
 //! budget again.
 //!
-//! An unchanged test postpones itself to have a dependency optimised or a fast build made, or to let the other tests run their baselines first. Until time
-//! runs short a search is a function of its seed, so starting again loses little.
+//! An unchanged test postpones itself to have a dependency optimised or a fast build made, or to let the other tests run their
+//! baselines first. Until time runs short a search is a function of its seed, so starting again loses little.
 
 use super::{
     OnFailure, Plan, RunEvent,

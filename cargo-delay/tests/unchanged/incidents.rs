@@ -2,7 +2,7 @@
 
 use std::{env, fs, io::{self, Write as _}, time::Duration};
 use tokio::{
-    delay::{Fault, Node, explore_from_here, faults, limit_outages, sometimes},
+    delay::{Fault, Node, explore_from_here, faults, limit_outages},
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream, UdpSocket},
     time::sleep,
@@ -124,9 +124,10 @@ async fn journal() -> io::Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn shares_its_start() {
     Node::start("a", async || journal().await.unwrap());
-    let parent = std::os::unix::process::parent_id();
+    let modified = || fs::metadata(env::temp_dir().join("last")).unwrap().modified().unwrap();
+    let before = modified();
     explore_from_here();
-    sometimes!(parent != std::os::unix::process::parent_id(), "an incident begins from a kept start");
+    assert!(!has("times") || modified() == before, "the file has changed");
     faults(Fault::Drop, 2);
     limit_outages(10 * TICK, TICK);
     for request in 1..5 {

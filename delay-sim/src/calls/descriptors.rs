@@ -2,7 +2,7 @@
 
 use super::buffers;
 use crate::{
-    kernel::{Kernel, Object},
+    kernel::{Counter, Kernel, Object},
     machine::{
         errno::{answer, fail},
         real_time::{nanoseconds, to_timespec},
@@ -99,9 +99,10 @@ impl Descriptor<'_> {
     }
 
     /// Adds the number in `bytes` to a simulated eventfd.
-    pub(super) fn write_counter(&mut self, counter: usize, bytes: &[u8]) -> isize {
+    pub(super) fn write_counter(&mut self, index: usize, bytes: &[u8]) -> isize {
         let Some(amount) = bytes.first_chunk().copied().map(u64::from_ne_bytes) else { return fail(libc::EINVAL) };
-        let result = self.retry(libc::POLLOUT, 0, |sim| sim.scheduler.kernel_now().write_counter(counter, amount));
+        let result =
+            self.retry(libc::POLLOUT, 0, |sim| Counter { kernel: sim.scheduler.kernel_now(), index }.write(amount));
         self.sim.delivered_on(self.fd, answer(result.map(|()| size_of::<u64>() as isize)))
     }
 }
@@ -134,7 +135,7 @@ wrap! {
         if flags != libc::EFD_CLOEXEC | libc::EFD_NONBLOCK || !sim.scheduler.is_incident || !sim.scheduler.follows(Rule::SimulatedWakers) {
             return fd;
         }
-        let counter = sim.scheduler.kernel.add_counter(count.into());
+        let counter = Counter::create(&mut sim.scheduler.kernel, count.into());
         sim.scheduler.kernel.open(fd, counter)
     }
 

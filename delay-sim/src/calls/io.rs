@@ -2,7 +2,7 @@
 
 use super::{buffers, confined, descriptors::Descriptor, transfer::Transfer};
 use crate::{
-    kernel::Object,
+    kernel::{Counter, Object},
     machine::errno::{answer, fail},
     real::descriptor::{self, at_once, is_blocking},
     wire::Rule,
@@ -21,8 +21,9 @@ impl Descriptor<'_> {
             Some(Object::Timer(timer)) => {
                 return self.read_count(&buffers::message(parts, count), |kernel| kernel.read_timer(timer));
             }
-            Some(Object::Counter(counter)) => {
-                let result = self.read_count(&buffers::message(parts, count), |kernel| kernel.read_counter(counter));
+            Some(Object::Counter(index)) => {
+                let result =
+                    self.read_count(&buffers::message(parts, count), |kernel| Counter { kernel, index }.read());
                 return self.sim.delivered_on(fd, result);
             }
             _ => {}

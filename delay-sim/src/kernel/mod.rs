@@ -16,6 +16,7 @@ pub(crate) mod timeline;
 mod timer;
 mod udp;
 
+pub(crate) use counter::Counter;
 use epoll::Epoll;
 use links::Links;
 pub(crate) use links::{Barrier, Link};
@@ -255,7 +256,7 @@ impl Kernel {
         let when = |is_so: bool, events: u32| if is_so { events } else { 0 };
         let socket = match object {
             Object::Timer(timer) => return when(self.has_expired(timer), libc::EPOLLIN as u32),
-            Object::Counter(counter) => return self.counter_events(counter),
+            Object::Counter(counter) => return counter::events(self.counters[counter]),
             Object::Epoll(epoll) => return when(self.has_events(epoll), IN),
             Object::Socket(socket) => socket,
         };

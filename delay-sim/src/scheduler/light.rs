@@ -20,7 +20,7 @@ const SHORT_TURN_STEPS: u32 = 256;
 
 /// The steps of the present turn that need less work.
 #[derive(Default)]
-pub(super) struct ShortTurn {
+pub(crate) struct ShortTurn {
     /// The last step at which the process is neither suspected of spinning, nor interrupted by the kernel.
     pub(super) end: u32,
     /// Up to this step, an atomic operation has only to be counted.
@@ -28,7 +28,7 @@ pub(super) struct ShortTurn {
 }
 
 impl ShortTurn {
-    /// For the turn that begins now.
+    /// Works out these limits for the turn that begins now. Outside an incident both are 0.
     pub(super) fn begin(scheduler: &Scheduler) -> Self {
         let Scheduler { steps, limits, queue, .. } = scheduler;
         if !scheduler.is_incident || !scheduler.follows(Rule::IncidentsWithoutStacks) {
@@ -39,19 +39,19 @@ impl ShortTurn {
         let quiet_end = end.min(limits.steps).min(idle_check).min(queue.last_step_before_look(*steps));
         Self { end, quiet_end: if scheduler.is_light && limits.stop == 0 { quiet_end } else { 0 } }
     }
-}
 
-impl Scheduler {
-    /// Counts the step of an atomic operation, if nothing else can happen at that step. Returns whether it has.
+    /// Counts the step of an atomic operation, if nothing else can happen at that step. Returns whether the step is counted.
     #[inline]
-    pub(crate) fn takes_quiet_step(&mut self) -> bool {
-        let is_quiet = self.steps < self.short_turn.quiet_end && !self.delays.has_passed;
+    pub(crate) fn takes_quiet_step(scheduler: &mut Scheduler) -> bool {
+        let is_quiet = scheduler.steps < scheduler.short_turn.quiet_end && !scheduler.delays.has_passed;
         if is_quiet {
-            self.count_step(usize::MAX);
+            scheduler.count_step(usize::MAX);
         }
         is_quiet
     }
+}
 
+impl Scheduler {
     /// A step that the search is not told of. Returns whether the running process has to let others run first.
     #[inline]
     pub(super) fn point_without_site(&mut self, kind: Kind, address: usize) -> bool {

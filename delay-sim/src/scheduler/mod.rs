@@ -41,7 +41,7 @@ use body::Body;
 use budgets::Budgets;
 use clock::Clock;
 use lateness::{Late, Timer};
-use light::ShortTurn;
+pub(crate) use light::ShortTurn;
 use node_clock::NodeClock;
 use queue::{Queue, Turn};
 use steps::Spin;

@@ -7,8 +7,8 @@
 //!
 //! - cargo-delay restores the temporary directory before each request.
 //! - Each fork restores the offsets, flags and locks of the open descriptors (`real/files/shared.rs`).
-//! - Assumed: nothing else differs, such as a socket's timeout or a pipe that is first used after the start. That would cost a wrong
-//!   result and not memory safety. Each failure is run again from `main` before it is reported.
+//! - Other state of the kernel, such as a socket's timeout, can leak from one fork to the next. A leak cannot corrupt memory, but it
+//!   can make a test fail. So cargo-delay runs each failing incident again from `main`.
 
 use super::{next_request, runner::Server};
 use crate::{
@@ -46,5 +46,6 @@ pub(crate) fn reach(sim: &mut Sim) {
     descriptors.restore(sim.files);
     let (schedule, _) = next_request(server).expect("cargo-delay sends valid requests");
     sim.scheduler.schedule.draw = schedule.draw;
+    sim.scheduler.facts.learn(Fact::IsFromKeptStart, "");
     counter::trap();
 }

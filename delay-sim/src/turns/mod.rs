@@ -28,7 +28,7 @@ use crate::{
         gates::Gate,
     },
     real::{driver, epochs::Epochs, files::Files, output::Output, outside::Outside},
-    scheduler::Scheduler,
+    scheduler::{Scheduler, ShortTurn},
     wire::Fact,
 };
 use incident::Faults;
@@ -73,8 +73,8 @@ pub(crate) struct Sim {
 /// Counts the step of an atomic operation without entering the simulator, if that is all it needs. Returns whether it has.
 #[inline]
 pub(crate) fn takes_quiet_step() -> bool {
-    // SAFETY: as in `Sim::enter`. The reference ends here, and the method calls no function of libc.
-    GATE.get().is_some() && unsafe { &mut (*STATE.load(Ordering::Relaxed)).scheduler }.takes_quiet_step()
+    // SAFETY: as in `Sim::enter`. The reference ends here, and `takes_quiet_step` calls no function of libc.
+    GATE.get().is_some() && ShortTurn::takes_quiet_step(unsafe { &mut (*STATE.load(Ordering::Relaxed)).scheduler })
 }
 
 impl Sim {

@@ -124,6 +124,10 @@ named! {
         /// It has stopped at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. With the numbers of the inodes that it
         /// has in use, and spaces between them.
         KeepsStart = "keeps-start",
+        /// It is a fork of an execution that has stopped there.
+        IsFromKeptStart = "is-from-kept-start",
+        /// The schedule has passed, but had failed as such a fork. cargo-delay adds this fact.
+        FailsFromKeptStart = "fails-from-kept-start",
         /// With the caller of the panic, or the callers of all such panics with spaces between them.
         UnjoinedPanic = "unjoined-panic",
         /// It ended at something that cannot be simulated, in words.

@@ -59,7 +59,7 @@ fn replace_link(ordinary: &Path, fast: &Path) -> io::Result<()> {
     return fs::copy(fast, link).map(drop);
 }
 
-/// Makes the fast builds of the `ordinary` binaries. `cargo` returns the call of cargo for some arguments.
+/// Makes the fast builds of the `ordinary` binaries. `cargo` creates the cargo command for some arguments.
 pub(super) fn build(
     workspace: &Workspace,
     ordinary: &[&TestBinary],

@@ -27,6 +27,14 @@ pub(super) struct Connection {
     /// The test's `TMPDIR`.
     temporary: TempDir,
     start: Option<Start>,
+    may_keep_starts: bool,
+}
+
+/// Whether an execution has ended in any other way than with a pass, or at a limit on real time or memory.
+fn has_failed(execution: &Execution) -> bool {
+    let has_any = |facts: &[Fact]| facts.iter().any(|fact| execution.has(*fact));
+    !has_any(&[Fact::TimedOut, Fact::OutOfMemory])
+        && (execution.status != 0 || has_any(&[Fact::Deadlock, Fact::Cut, Fact::UnjoinedPanic, Fact::Unsupported]))
 }
 
 /// A new directory for [`Connection::open`]. All have names of one length, so that executions have the same addresses.
@@ -71,22 +79,42 @@ impl Connection {
         command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
-        Ok((child, Self { requests, replies: BufReader::new(replies), output, temporary, start: None }))
+        Ok((
+            child,
+            Self { requests, replies: BufReader::new(replies), output, temporary, start: None, may_keep_starts: true },
+        ))
     }
 
     /// Runs a `schedule`. Returns `None` if the test binary has ended.
+    ///
+    /// A restored directory has other times and inodes, which a test may notice. So an incident that fails after a kept start is run
+    /// again from `main`. If it then passes, no further start is kept.
     pub(super) fn ask(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Option<Execution>> {
-        let keeps_start = schedule.shares_start() && schedule.is_light(limits);
-        let start = self.start.as_ref().filter(|start| keeps_start && start.schedule.shares_start_with(schedule));
+        let keeps_start = self.may_keep_starts && schedule.shares_start() && schedule.is_light(limits);
+        let mut execution = self.run(schedule, Limits { keeps_start, ..limits })?;
+        if execution.as_ref().is_some_and(|it| it.has(Fact::IsFromKeptStart) && has_failed(it)) {
+            execution = self.run(schedule, limits)?;
+            if let Some(passing) = execution.as_mut().filter(|it| !has_failed(it)) {
+                passing.facts.insert(Fact::FailsFromKeptStart, String::new());
+                self.may_keep_starts = false;
+            }
+        }
+        Ok(execution)
+    }
+
+    /// Runs a `schedule` from a kept start if the `limits` ask for that and the test allows it, and otherwise from `main`.
+    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Option<Execution>> {
+        let start = self.start.as_ref().filter(|it| limits.keeps_start && it.schedule.shares_start_with(schedule));
         if start.and_then(|start| start.directory.as_ref()).is_some_and(|it| it.restore().is_ok()) {
             return self.send(&schedule.request(limits));
         }
-        // An empty request ends the process that has run earlier executions. What a report shows must not depend on those.
+        // An empty request makes the test binary continue in a fresh process. That discards a kept start, and it keeps a narrated
+        // execution, from which a report is written, independent of earlier executions.
         if self.start.take().is_some() || limits.is_narrated {
             self.send("\n")?;
         }
         self.empty_directory()?;
-        let execution = self.send(&schedule.request(Limits { keeps_start, ..limits }))?;
+        let execution = self.send(&schedule.request(limits))?;
         let Some(inodes) = execution.as_ref().and_then(|it| it.facts.get(&Fact::KeepsStart)) else {
             return Ok(execution);
         };

@@ -51,6 +51,10 @@ pub(super) struct Server<'a> {
     fast: Option<FastBuild>,
     /// How many executions the fast build has run.
     pub(super) fast_executions: u64,
+    /// How many incidents have begun from a copy of the started cluster.
+    pub(super) copied_starts: u64,
+    /// An incident has failed from such a copy, and has passed from `main`.
+    pub(super) has_start_differed: bool,
     /// How an incident has differed between the two builds, if one has.
     pub(super) difference: Option<Comparison>,
     /// The temporary directory of the run.
@@ -108,7 +112,7 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
     command
 }
 
-/// The call of a `binary` that runs schedules for a search.
+/// The command that starts a `binary` so that it runs the schedules of a search.
 fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>) -> Command {
     let mut command = simulated(job, binary, &job.runner);
     command.env(ACCESS_ENV, &gateway.file);
@@ -125,6 +129,8 @@ impl<'a> Server<'a> {
             ordinary: Process::start(&mut serving(job, &job.binary, &gateway), temporary)?,
             fast,
             fast_executions: 0,
+            copied_starts: 0,
+            has_start_differed: false,
             difference: None,
             scratch: scratch.to_owned(),
             lookahead: Some(Lookahead::new(for_incidents, scratch)),
@@ -215,6 +221,8 @@ impl Runner for Server<'_> {
             execution = self.execute(schedule, limits)?;
         }
         self.lookahead.take_if(|_| execution.has(Fact::SharesFiles) || execution.has(Fact::OutsideWork));
+        self.copied_starts += u64::from(execution.has(Fact::IsFromKeptStart));
+        self.has_start_differed |= execution.has(Fact::FailsFromKeptStart);
         self.gateway.learn_databases(schedule, &execution)?;
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
         progress.executions += 1;

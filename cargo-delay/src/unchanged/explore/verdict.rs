@@ -27,6 +27,9 @@ const NO_TIME: &str = "not explored: the run had no time left for this test (see
 
 const FAST_FAILURE_DOES_NOT_REPEAT: &str = "an incident failed in the fast build, but did not repeat in the ordinary build. \
                                             Does the program depend on addresses, for example through a hash map's order?";
+const STARTS_DIFFER: &str =
+    "an incident failed only when it began from a copy of the started cluster, so later incidents started their own";
+
 const BUILDS_DIFFER: &str = "the fast build and the ordinary build ran their tasks in different orders, so later incidents ran in the ordinary build";
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
@@ -157,15 +160,21 @@ impl Session<'_> {
         }
     }
 
-    /// Says how many incidents the fast build has run, and whether it has differed from the ordinary build.
-    fn describe_fast_build(&self, statement: &mut Statement) {
-        let Server { fast_executions, difference, .. } = &self.driver.runner;
+    /// Says how many incidents have used the fast build or a copy of the started cluster, and whether either has changed a result.
+    fn describe_fast_path(&self, statement: &mut Statement) {
+        let Server { fast_executions, copied_starts, has_start_differed, difference, .. } = &self.driver.runner;
+        if *copied_starts > 0 {
+            statement
+                .lines
+                .push(format!("{} began from a copy of the started cluster", count(*copied_starts, "incident")));
+        }
+        statement.lines.extend(has_start_differed.then(|| STARTS_DIFFER.to_owned()));
         if *fast_executions > 0 {
             statement.lines.push(format!("the fast build ran {}", count(*fast_executions, "execution")));
         }
         match difference {
             Some(Comparison::FailureDoesNotRepeat) => {
-                statement.doubts.insert(0, FAST_FAILURE_DOES_NOT_REPEAT.to_owned())
+                statement.doubts.insert(0, FAST_FAILURE_DOES_NOT_REPEAT.to_owned());
             }
             Some(Comparison::OtherTurns) => statement.lines.push(BUILDS_DIFFER.to_owned()),
             Some(Comparison::Same) | None => {}
@@ -192,7 +201,7 @@ impl Session<'_> {
         statement
             .lines
             .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));
-        self.describe_fast_build(&mut statement);
+        self.describe_fast_path(&mut statement);
         if let Some(why) = &self.driver.outside.refusal {
             statement.doubts.retain(|doubt| !doubt.ends_with(why));
             statement.doubts.insert(0, format!("under some schedules {why}"));

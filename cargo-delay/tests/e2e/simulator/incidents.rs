@@ -121,8 +121,10 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
         "a connect fails",
     ]);
     check_that_incidents_are_the_same_everywhere(project, fast);
-    // The test is open unless an incident has begun from a kept start.
-    run(project, "", "test shares_its_start --samples 100", None).ends_with(0).says(&["PASS"]).does_not_say("OPEN");
+    // The first 15 incidents never share their start.
+    let sharing = |edits| run(project, edits, "test shares_its_start --samples 100 -v", None).ends_with(0);
+    sharing("").says(&["PASS", "85 incidents began from a copy"]).does_not_say("failed only");
+    sharing("times").says(&["PASS", "failed only when it began from a copy"]);
     let differing = with_link("differ", "test waits_for_its --samples 400 --without risks -v");
     differing.says(&["OPEN", "the fast build ran", "did not repeat in the ordinary build"]).does_not_say("Optimising");
 }

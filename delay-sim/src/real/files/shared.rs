@@ -48,7 +48,7 @@ impl SharedDescriptors {
         Some(Self { saved, in_use })
     }
 
-    /// The text of [`Fact::KeepsStart`](crate::wire::Fact::KeepsStart).
+    /// The numbers of the inodes in use, with spaces between them. cargo-delay must not replace those files by copies.
     pub(crate) fn inodes_in_use(&self) -> String {
         self.in_use.iter().map(|(_, number)| number.to_string()).collect::<Vec<_>>().join(" ")
     }
