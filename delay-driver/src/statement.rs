@@ -243,14 +243,13 @@ fn missing_baseline(coverage: &Coverage, is_required: bool) -> Option<String> {
 /// The summary of a pass: the number of schedules, and what was exhaustive.
 fn claim(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside: &SetAside) -> String {
     let incidents = survey.incidents.as_ref();
-    let others: u64 = survey.searches().map(Searched::schedules).sum();
-    let schedules = others + incidents.map_or(0, |it| it.samples);
+    let schedules = survey.searches().map(Searched::schedules).sum::<u64>() + incidents.map_or(0, |it| it.samples);
     // Without any search, the default schedule has still run.
-    let (others, mut races) = (others.max(1) + survey.races.schedules, survey.races.claims.iter());
+    let (all, mut races) = (count(schedules.max(1) + survey.races.schedules, "schedule"), survey.races.claims.iter());
     let only = if has_few_incidents(survey, budget) { "only " } else { "" };
     let total = match incidents {
-        Some(it) => format!("{only}{} and {}", count(it.samples, "incident"), count(others, "other schedule")),
-        None => count(others, "schedule"),
+        Some(it) => format!("{only}{} among {all}", count(it.samples, "incident")),
+        None => all,
     };
     // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
     let mut counts = vec![races.next().map_or(total.clone(), |race| format!("{race} in {total}"))];

@@ -23,9 +23,11 @@ fn within(seconds: u64) -> Budget {
 
 #[test]
 fn a_default_search_has_a_thousand_incidents_or_says_that_it_had_few() {
-    for (milliseconds, incidents, beginning) in
-        [(5, 2_000, "2,000 incidents and "), (20, 1_000, "1,000 incidents and "), (500, 59, "only 59 incidents and ")]
-    {
+    for (milliseconds, incidents, beginning) in [
+        (5, 2_000, "2,000 incidents among "),
+        (20, 1_000, "1,000 incidents among "),
+        (500, 59, "only 59 incidents among "),
+    ] {
         let (statement, fake) = statement(cluster(milliseconds), Budget::default());
         let summary = statement.summary();
         assert!(summary.starts_with(beginning) && statement.doubts.is_empty(), "{summary}");

@@ -62,7 +62,8 @@ fn random_incidents_have_each_kind_of_outage() {
 fn an_outage_is_a_risk_until_the_test_states_its_limits() {
     explore("100", "clusters::risky::downtime --deny risks").ends_with(0).says(&[
         "RISK",
-        " other schedules",
+        " among ",
+        " schedules)",
         "FINDING",
         "risk `outages`",
         "calls `limit_outages(Duration::from_millis(",
