@@ -57,7 +57,7 @@ enum Message {
     Vote(VoteRequest<Types>),
 }
 
-/// A server that does not lead hangs up on a client.
+/// Answers the requests on one connection. If a client asks a server that is not the leader, the server closes the connection.
 async fn answer(stream: TcpStream, raft: Raft) -> Option<()> {
     let mut lines = BufReader::new(stream).lines();
     loop {

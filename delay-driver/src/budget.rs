@@ -11,8 +11,8 @@ const BASELINE_OVERTIME: Duration = Duration::from_secs(30);
 /// The same where the budget of the whole run keeps the sum in check.
 const BASELINE_OVERTIME_IN_RUN: Duration = Duration::from_secs(110);
 
-/// With the default budget, the random incidents of a cluster get up to this much time on top of it. What they leave is the only
-/// overtime for its baseline.
+/// How long the random incidents of a cluster may run in addition to the default budget. If they finish early, an incomplete
+/// baseline may use the rest of this time, and gets no other overtime.
 pub(crate) const CLUSTER_INCIDENT_TIME: Duration = Duration::from_secs(30);
 
 /// One execution gets at least this much real time, even if the budget is spent.

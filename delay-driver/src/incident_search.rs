@@ -8,7 +8,7 @@ use crate::{
     budget::{Budget, CLUSTER_INCIDENT_TIME},
     driver::{Driver, Runner},
     execution::Outcome,
-    random_incidents::{Incidents, applies},
+    random_incidents::{Incidents, applies, is_cluster},
     risk::Risk,
     search::Pass,
     survey::{Stop, Survey},
@@ -17,8 +17,8 @@ use delay_formats::numbers::count;
 use delay_sim::wire::Fact;
 use std::time::Duration;
 
-/// With the default budget, the incidents of a test without nodes get up to this much time on top of it. Those of a cluster go
-/// beyond their required number only within this time.
+/// How long the incidents of a test without nodes may run in addition to the default budget. A cluster that has reached its
+/// required number of incidents also stops after this time.
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
 
 /// The other searches of a cluster get one part in this many of a budget that the user has set.
@@ -27,7 +27,7 @@ const OTHER_SEARCHES_DIVISOR: u32 = 8;
 /// Incidents do this much work in the ordinary build, which takes a few seconds, before the test asks for a fast build.
 const TRIAL_WORK: u64 = 4_000_000;
 
-/// A fast build pays for a number of incidents that needs this much work, or for a budget that is at least this long.
+/// A fast build is worth its compile time if the required incidents cost this many steps, or if the user's budget is this long.
 const FAST_BUILD_WORK_MIN: u64 = 30_000_000;
 const FAST_BUILD_TIME_MIN: Duration = Duration::from_secs(10);
 
@@ -43,7 +43,7 @@ pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pa
         survey.incidents = Incidents::measure(driver, &survey.default.settings)?;
     }
     let Some(mut incidents) = survey.incidents.take() else { return Ok(()) };
-    let is_cluster = survey.first.has(Fact::HasNodes);
+    let is_cluster = is_cluster(&survey.first);
     let (before, began) = (driver.budget.extra, driver.runner.elapsed());
     driver.budget.is_cluster = is_cluster;
     driver.budget.extra += if is_cluster { CLUSTER_INCIDENT_TIME } else { DEFAULT_TIME };

@@ -16,7 +16,7 @@ use std::{collections::BTreeMap, io, time::Duration};
 const SAMPLES_PER_CALL: u64 = 64;
 const SAMPLES_MIN: u64 = 512;
 
-/// A cluster has too many calls for that. Its default search requires at most this many samples, and takes more if they are quick.
+/// The most samples that the default search of a cluster requires, however many calls it makes. Quick samples go on beyond this.
 const CLUSTER_SAMPLES: u64 = 1_000;
 
 /// The outages of a sample end once it has taken this share of the work of an execution without faults.

@@ -1,7 +1,7 @@
 //! What is said of a test that has no failure: how far its searches reach, and what they leave open.
 //!
 //! Invariant: the statement has a doubt unless every search that applies to the test has completed its baseline. A cluster is the
-//! exception: it passes on its random incidents, and its claim says that the baseline is partial.
+//! exception: a cluster passes if its random incidents pass, and its result line then says that the baseline is incomplete.
 
 use crate::{
     budget::Budget,
@@ -234,7 +234,7 @@ fn missing_baseline(coverage: &Coverage, is_required: bool) -> Option<String> {
     if !coverage.has_baseline() {
         let places = baseline_places(coverage);
         let tried = grouped(places - coverage.untried().count() as u64);
-        let which = if is_required { "that a pass needs" } else { "that come first" };
+        let which = if is_required { "that a pass needs" } else { "that are searched first" };
         return Some(format!("{schedules} tried {tried} of the {} in your code {which}", count(places, "place")));
     }
     (!coverage.places.is_empty() && coverage.allows_no_delay).then(|| format!("no delay in {schedules}"))

@@ -113,7 +113,7 @@ async fn journal() -> io::Result<()> {
             fs::write(&new, [requests.len() as u8]).and_then(|()| fs::rename(&new, &last))?;
         }
         assert!(fs::File::open(&path)?.try_lock().is_err(), "the lock is gone");
-        // Closing the file releases its lock.
+        // Closing the file must release its lock, also in a fork whose parent still has the file open.
         drop(file);
         file = fs::File::options().append(true).open(&path)?;
         file.try_lock()?;

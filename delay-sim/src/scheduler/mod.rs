@@ -184,7 +184,7 @@ pub(crate) struct Scheduler {
     pub(crate) is_light: bool,
     pub(crate) is_incident: bool,
     short_turn: ShortTurn,
-    /// A hash of the process and the time of each turn. Steps would not do, since addresses decide how many a contended lock takes.
+    /// A hash of the process and the virtual time of each turn. Step counts are left out, because they can differ between builds.
     pub(crate) turns_digest: u64,
     pub(crate) processes: Vec<Process>,
     /// The index of the running process.

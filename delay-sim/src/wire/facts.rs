@@ -121,12 +121,12 @@ named! {
         /// It may have changed a file outside `TMPDIR`, or has bound a Unix socket, so two executions cannot run at once. Only
         /// [`Draw::Measure`](super::Draw::Measure) looks at every path.
         SharesFiles = "shares-files",
-        /// It has stopped at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. With the numbers of the inodes that it
-        /// has in use, and spaces between them.
+        /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
+        /// numbers of the files that the process has in use, separated by spaces.
         KeepsStart = "keeps-start",
-        /// It is a fork of an execution that has stopped there.
+        /// The execution did not begin at `main`, but is a fork of a process that has paused at `explore_from_here`.
         IsFromKeptStart = "is-from-kept-start",
-        /// The schedule has passed, but had failed as such a fork. cargo-delay adds this fact.
+        /// The schedule failed in such a fork, and then passed when it ran from `main`. cargo-delay adds this fact.
         FailsFromKeptStart = "fails-from-kept-start",
         /// With the caller of the panic, or the callers of all such panics with spaces between them.
         UnjoinedPanic = "unjoined-panic",

@@ -221,8 +221,8 @@ record! {
         has_environment: bool,
         /// The first outage is to outlast all waits of the program.
         is_long: bool,
-        /// If this is not 0, it seeds the faults in place of the schedule's seed. Samples that differ only in their limits and in
-        /// this number do the same until the test calls `explore_from_here`.
+        /// The seed of the faults, or 0 to use the schedule's seed. It is first used at `explore_from_here`, so incidents with one
+        /// schedule seed and different values here can share a started cluster.
         branch: u64,
     }
 }

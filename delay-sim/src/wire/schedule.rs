@@ -115,7 +115,7 @@ record! {
         patience: u32,
         /// The scope of a [`Suspect`](super::Suspect), or 0. The first timer there expires before the work beside it has begun.
         probe: u64,
-        /// Stop at `explore_from_here` if possible, and run the following requests from there (`server/start.rs`).
+        /// Asks the simulator to pause at `explore_from_here`, and to fork from there for each following request (`server/start.rs`).
         keeps_start: bool,
     }
 }
@@ -175,12 +175,12 @@ impl Schedule {
         self.is_light(limits) && self.draw != Some(Draw::Measure) && self.settings.follows(Rule::IncidentsWithoutStacks)
     }
 
-    /// Whether this is one of several samples that do the same until the test calls `explore_from_here`.
+    /// Whether this random incident belongs to a group whose executions are identical until the test calls `explore_from_here`.
     pub fn shares_start(&self) -> bool {
         matches!(self.draw, Some(Draw::Sample(sample)) if sample.branch != 0)
     }
 
-    /// Whether both schedules are such samples, with the same start.
+    /// Whether both schedules belong to the same such group, so that one started cluster can serve both.
     pub fn shares_start_with(&self, other: &Self) -> bool {
         self.shares_start() && other.shares_start() && (self.seed, &self.settings) == (other.seed, &other.settings)
     }

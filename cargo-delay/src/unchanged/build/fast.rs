@@ -59,7 +59,7 @@ fn replace_link(ordinary: &Path, fast: &Path) -> io::Result<()> {
     return fs::copy(fast, link).map(drop);
 }
 
-/// Makes the fast builds of the `ordinary` binaries. `cargo` creates the cargo command for some arguments.
+/// Compiles a fast build of each `ordinary` test binary, and links it beside that binary. `cargo` turns arguments into a build command.
 pub(super) fn build(
     workspace: &Workspace,
     ordinary: &[&TestBinary],

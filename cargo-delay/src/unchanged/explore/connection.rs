@@ -30,7 +30,7 @@ pub(super) struct Connection {
     may_keep_starts: bool,
 }
 
-/// Whether an execution has ended in any other way than with a pass, or at a limit on real time or memory.
+/// Whether an execution has failed. Running out of real time or memory does not count.
 fn has_failed(execution: &Execution) -> bool {
     let has_any = |facts: &[Fact]| facts.iter().any(|fact| execution.has(*fact));
     !has_any(&[Fact::TimedOut, Fact::OutOfMemory])

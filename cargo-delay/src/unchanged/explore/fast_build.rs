@@ -51,13 +51,13 @@ impl Ending {
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Comparison {
     Same,
-    /// The turns of the tasks differ, but the ordinary build has hidden no failure.
+    /// The executions differ, but no failure of the fast build is missing from the ordinary one.
     OtherTurns,
     /// The fast build has failed, and the ordinary build has not failed in the same way.
     FailureDoesNotRepeat,
 }
 
-/// Stands for the order and the times of all turns. The builds differ in a few steps, where addresses choose the buckets of a lock.
+/// A hash of the order and times of all turns, and the final virtual time. The step counts of the two builds differ slightly.
 fn turns(execution: &Execution) -> (u64, u64) {
     (execution.totals.digest, execution.totals.nanoseconds)
 }

@@ -73,7 +73,7 @@ impl Injector {
         })
     }
 
-    /// The test calls `explore_from_here`. The execution may be a fork of a start, whose `schedule` has another sample than before.
+    /// The test calls `explore_from_here`. An incident that shares its start switches to its own seed for the faults here.
     pub(crate) fn end_set_up(&mut self, schedule: &Schedule) {
         self.measurement.iter_mut().for_each(Measurement::skip_set_up);
         let Some(sampler) = self.sampler.as_mut().filter(|it| it.sample.scale.skips_set_up) else { return };

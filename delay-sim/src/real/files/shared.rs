@@ -20,7 +20,7 @@ pub(crate) struct SharedDescriptors {
     in_use: BTreeSet<Inode>,
 }
 
-/// A number above all open descriptors. Listing them would allocate on the program's heap, and so change its addresses.
+/// An upper bound on the open descriptors. Listing `/proc/self/fd` would call `malloc`, and so shift the program's later addresses.
 fn descriptor_table_size() -> Option<i32> {
     let status = fs::read_to_string("/proc/self/status").ok()?;
     status.lines().find_map(|line| line.strip_prefix("FDSize:"))?.trim().parse().ok()
