@@ -19,7 +19,7 @@ use delay_core::{
     },
     world::op::{Op, OwnOp},
 };
-use delay_formats::{site::Site, verdict::Violation};
+use delay_formats::{event::Action, site::Site, verdict::Violation};
 use std::hash::Hasher;
 
 /// Which side a fresh handle belongs to.
@@ -29,6 +29,17 @@ pub(crate) enum Side<C, T> {
     Controlled(C),
     /// Made outside.
     Tokio(T),
+}
+
+impl<C, T> Side<C, T> {
+    /// Compares two handles with the function for their side. Handles of different sides are never the same.
+    pub(crate) fn is_same(&self, other: &Self, controlled: fn(&C, &C) -> bool, tokio: fn(&T, &T) -> bool) -> bool {
+        match (self, other) {
+            (Self::Controlled(one), Self::Controlled(two)) => controlled(one, two),
+            (Self::Tokio(one), Self::Tokio(two)) => tokio(one, two),
+            (Self::Controlled(_), Self::Tokio(_)) | (Self::Tokio(_), Self::Controlled(_)) => false,
+        }
+    }
 }
 
 /// Makes a handle for where we are.
@@ -67,16 +78,16 @@ pub(crate) fn is_killed() -> bool {
     context::with(|context| context.is_killed()) == Some(true)
 }
 
-/// Shows in reports what the caller found in an object or did to it. The object's name follows the text.
+/// Shows in reports what the caller found in an object or did to it. The name of the object is added to the action.
 #[inline]
 #[track_caller]
-pub(crate) fn note(object: Object, text: impl FnOnce() -> String) {
+pub(crate) fn note(object: Object, action: impl FnOnce() -> Action) {
     let site = Site::caller();
     if context::with(|context| context.labels.is_narrated()) == Some(true) {
         // Outside the borrow: showing a value is the user's code.
-        let text = text();
+        let action = action();
         context::with(|context| {
-            context.note(site, |context| format!("{text} {}", context.labels.object(&context.world, object)));
+            context.note(site, |context| action.on(context.labels.object(&context.world, object)));
         });
     }
 }

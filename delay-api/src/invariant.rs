@@ -11,7 +11,7 @@ use delay_core::{
     },
     world::op::{MonitorOp, Op},
 };
-use delay_formats::{hash::Domain, settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, hash::Domain, settings::splits::Class, site::Site};
 use std::{any::type_name, borrow::Cow, fmt, hash::Hash};
 
 /// Registers an invariant for this execution. Call it in the test body, before anything is observed.
@@ -69,10 +69,10 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
     let mut is_withheld = false;
     if recorded {
         // Shown outside the borrow: `Debug` is the user's code.
-        let text = text_for(Purpose::Trace, || format!("observes {name} = {value:?}"));
+        let text = text_for(Purpose::Trace, || format!("{name} = {value:?}"));
         let index = context::with(|context| context.recorder.as_ref().map(Vec::len)).flatten();
         is_withheld = index.is_some_and(|index| Listener::Invariants.misses(index));
-        context::with(|context| context.record_text(context.world.actor(), site, text));
+        context::with(|context| context.record(site, |_| Verb::Observes.with(text)));
     }
     if !looked_at {
         context::with(|context| context.specifications.unseen += 1);

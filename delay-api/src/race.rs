@@ -13,6 +13,7 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Corner,
+    event::Verb,
     settings::splits::{Class, Key, Origin},
     site::Site,
 };
@@ -230,7 +231,7 @@ impl Select {
         // tokio draws it, so no branch is put off for ever.
         let branch = point::choose(Outcomes::new(self.branches, true), self.site).unwrap_or(0);
         context::with(|context| {
-            context.record(self.site, |_| format!("polls branch {} of its select! first", branch + 1));
+            context.record(self.site, |_| Verb::PollsBranchFirst.with((branch + 1).to_string()));
         });
         branch
     }

@@ -49,11 +49,8 @@ pub(crate) fn name_requests(execution: &mut Execution, settings: &Settings, is_c
     }
     for ((caller, _), call) in scenario.slots().zip(calls) {
         let caller = format!("{CALLER}{caller}");
-        for event in events
-            .iter_mut()
-            .filter(|it| it.kind == Kind::Note && it.process == caller && it.text.starts_with("begins "))
-        {
-            event.text = format!("begins {}", call.name.0);
+        for event in events.iter_mut().filter(|it| it.kind == Kind::Begins && it.process == caller) {
+            event.text.clone_from(&call.name.0);
         }
     }
 }

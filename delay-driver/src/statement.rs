@@ -14,17 +14,13 @@ use crate::{
     survey::{MultiThread, Survey},
 };
 use delay_formats::{
-    coverage::Conditions,
+    coverage::{Conditions, Limit, LimitKind, Summary},
     numbers::{count, grouped},
 };
 use delay_sim::wire::{Fact, Fault, Schedule, Switch};
 use std::{collections::BTreeSet, io};
 
-/// How the statement begins for a test that needed no search.
-pub const NO_CHOICE: &str = "its first schedule offers no choice";
-
-/// The clause in the summary of a test that has never had two tasks or threads ready at once.
-pub const SEQUENTIAL: &str = "sequential";
+const NO_CHOICE: &str = "its first schedule offers no choice";
 
 const SLEEPS_TOO_LONG: &str =
     "it sleeps for too long to be run in real time, which is the time of its server or child process";
@@ -34,8 +30,7 @@ const NO_CLOCK_IS_WRONG: &str =
 const NOTHING_CAN_CRASH: &str =
     "nothing in it can crash; run its storage code in `delay_testkit::crash_test`, or on a `Node`";
 
-const ONE_THREAD: &str =
-    "warning: explored on current_thread only; update tokio or enable its feature `rt-multi-thread`";
+const ONE_THREAD: &str = "explored on current_thread only; update tokio or enable its feature `rt-multi-thread`";
 
 const LEAPT: &str = "past --max-steps the clock was set forward, and no task was delayed";
 
@@ -45,9 +40,6 @@ const FEW_INCIDENTS: &str = "the search ended after few incidents, so rare failu
 const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, so single delays and faults were tried at only some places; \
                                 -v has the numbers, and a larger --budget tries more";
 
-/// Separates the clauses of a summary. The most important clause comes first, so a narrow line can leave out the last ones.
-pub const CLAUSE_SEPARATOR: &str = "; ";
-
 const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until the other tasks wait; other schedules are sampled, \
                        so a pass is no proof";
 
@@ -55,9 +47,9 @@ const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until 
 #[derive(Debug)]
 pub struct Statement {
     /// The summary of a pass.
-    claim: String,
-    /// The limits of that claim.
-    gaps: Vec<String>,
+    pass: Summary,
+    /// The number of schedules and incidents, in words.
+    work: String,
     /// The test is a cluster whose other searches have used up their time before their baseline was complete.
     has_partial_baseline: bool,
     /// How many failing schedules were set aside, if any.
@@ -78,8 +70,16 @@ impl Statement {
         title: impl FnOnce(&Schedule) -> io::Result<String>,
     ) -> io::Result<Self> {
         let mut statement = Self {
-            claim: claim(survey, budget, conditions, set_aside),
-            gaps: gaps(survey, budget, set_aside),
+            pass: Summary {
+                clauses: clauses(survey, budget, conditions, set_aside),
+                limits: limits(survey, budget, set_aside),
+                is_sequential: is_sequential(survey) && survey.races.schedules == 0,
+                has_no_choice: survey.as_written.is_none()
+                    && survey.multi_thread_search().is_none()
+                    && survey.races.schedules == 0,
+                has_only_failures: false,
+            },
+            work: work(survey, budget),
             has_partial_baseline: has_partial_baseline(survey, budget),
             set_aside: set_aside.summary(),
             lines: vec![headline(survey)],
@@ -100,7 +100,7 @@ impl Statement {
         statement.add_doubts(survey, budget);
         statement.doubts.extend(survey.races.doubts.iter().cloned());
         statement.add_conditions(conditions, survey, budget);
-        statement.lines.extend(remarks(survey));
+        statement.lines.extend(remarks(survey).chain(one_thread_warning(survey).map(|it| it.to_string())));
         statement.lines.extend(set_aside.lines());
         Ok(statement)
     }
@@ -109,47 +109,40 @@ impl Statement {
     pub fn add_accepted(&mut self, risks: &BTreeSet<Risk>) {
         if !risks.is_empty() {
             let names: Vec<String> = risks.iter().map(|risk| format!("`{risk}`")).collect();
-            let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
-            self.claim.insert_str(end, &format!(", without the accepted {}", names.join(" and ")));
+            self.pass.extend_first_clause(&format!(", without the accepted {}", names.join(" and ")));
         }
     }
 
     /// Counts the accepted findings with these `names`, which the searches have met, in the first clause of a pass.
     pub fn add_accepted_findings(&mut self, names: &[&str]) {
         if !names.is_empty() {
-            let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
-            self.claim.insert_str(end, &format!(", {}", count(names.len() as u64, "accepted finding")));
+            self.pass.extend_first_clause(&format!(", {}", count(names.len() as u64, "accepted finding")));
             self.lines.extend(names.iter().map(|name| format!("accepted: {name}")));
         }
     }
 
     /// Counts the injected `faults` in the first clause of a pass, and names the kinds that have applied nowhere.
     pub fn add_faults(&mut self, faults: &FaultCounts) {
-        let end = self.claim.find(CLAUSE_SEPARATOR).unwrap_or(self.claim.len());
-        for (separator, text) in [(", but ", faults.inert()), (", ", faults.injected())] {
+        for (separator, text) in [(", ", faults.injected()), (", but ", faults.inert())] {
             if let Some(text) = text {
-                self.claim.insert_str(end, &format!("{separator}{text}"));
+                self.pass.extend_first_clause(&format!("{separator}{text}"));
                 self.lines.push(text);
             }
         }
         self.doubts.splice(..0, faults.doubt());
     }
 
-    /// The first doubt, or what the pass means. Each limit of a pass follows on a line of its own.
-    pub fn summary(&self) -> String {
-        if !self.doubts.is_empty() {
-            return self.summary_beside_risk();
-        }
-        self.gaps.iter().fold(self.claim.clone(), |text, gap| text + "\n  " + gap)
+    /// The first doubt, or what the pass means.
+    pub fn summary(&self) -> Summary {
+        if self.doubts.is_empty() { self.pass.clone() } else { self.summary_beside_risk() }
     }
 
     /// The same for a test that has a risk, of which no pass is claimed.
-    pub fn summary_beside_risk(&self) -> String {
-        let work = self.claim.split(CLAUSE_SEPARATOR).flat_map(|clause| clause.split(", ")).next().unwrap_or_default();
+    pub fn summary_beside_risk(&self) -> Summary {
         let extent = if self.has_partial_baseline { "partial" } else { "complete" };
-        let complete = || format!("apart from that, the baseline is {extent} ({work})");
+        let complete = || format!("apart from that, the baseline is {extent} ({})", self.work);
         let baseline = self.doubts.first().map_or_else(complete, |doubt| format!("inconclusive: {doubt}"));
-        [baseline].into_iter().chain(self.set_aside.clone()).collect::<Vec<_>>().join(CLAUSE_SEPARATOR)
+        Summary { clauses: [baseline].into_iter().chain(self.set_aside.clone()).collect(), ..Summary::default() }
     }
 
     /// The whole statement, for `-v` and the JSON.
@@ -162,7 +155,7 @@ impl Statement {
         self.lines.extend(conditions.lines());
         let Some(unmet) = conditions.unmet() else { return };
         if survey.searches().all(|searched| searched.sampler.is_exhausted()) {
-            self.doubts.push(format!("{unmet}{CLAUSE_SEPARATOR}no schedule is left to try"));
+            self.doubts.push(format!("{unmet}; no schedule is left to try"));
         } else {
             self.doubts.push(format!("{unmet} (see {})", budget.limiting_option()));
         }
@@ -240,40 +233,48 @@ fn missing_baseline(coverage: &Coverage, is_required: bool) -> Option<String> {
     (!coverage.places.is_empty() && coverage.allows_no_delay).then(|| format!("no delay in {schedules}"))
 }
 
-/// The summary of a pass: the number of schedules, and what was exhaustive.
-fn claim(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside: &SetAside) -> String {
-    let incidents = survey.incidents.as_ref();
-    let schedules = survey.searches().map(Searched::schedules).sum::<u64>() + incidents.map_or(0, |it| it.samples);
+/// How many schedules the searches and the incidents have run, without those of generated races.
+fn schedules(survey: &Survey) -> u64 {
+    survey.searches().map(Searched::schedules).sum::<u64>() + survey.incidents.as_ref().map_or(0, |it| it.samples)
+}
+
+/// The number of all schedules, with the incidents and the first claim about races.
+fn work(survey: &Survey, budget: &Budget) -> String {
     // Without any search, the default schedule has still run.
-    let (all, mut races) = (count(schedules.max(1) + survey.races.schedules, "schedule"), survey.races.claims.iter());
+    let all = count(schedules(survey).max(1) + survey.races.schedules, "schedule");
     let only = if has_few_incidents(survey, budget) { "only " } else { "" };
-    let total = match incidents {
+    let total = match &survey.incidents {
         Some(it) => format!("{only}{} among {all}", count(it.samples, "incident")),
         None => all,
     };
+    survey.races.claims.first().map_or(total.clone(), |race| format!("{race} in {total}"))
+}
+
+/// The clauses of a pass: the number of schedules, and what was exhaustive.
+fn clauses(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside: &SetAside) -> Vec<String> {
     // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
-    let mut counts = vec![races.next().map_or(total.clone(), |race| format!("{race} in {total}"))];
+    let mut counts = vec![work(survey, budget)];
     // In a cluster, the single crashes are only a small part of the faults.
-    let single_faults = survey.as_written.as_ref().filter(|_| incidents.is_none()).and_then(faults_tried);
+    let single_faults = survey.as_written.as_ref().filter(|_| survey.incidents.is_none()).and_then(faults_tried);
     counts.extend(set_aside.summary().into_iter().chain(single_faults));
     let mut clauses = vec![counts.join(", ")];
     clauses.extend(conditions.all_held());
-    clauses.extend(races.cloned());
+    clauses.extend(survey.races.claims.iter().skip(1).cloned());
     // The remaining clauses would describe only the serial runs of the test.
     if survey.races.schedules > 0 {
-        return clauses.join(CLAUSE_SEPARATOR);
+        return clauses;
     }
     if has_partial_baseline(survey, budget) {
         clauses.push("single delays and faults at only some places".to_owned());
-        return clauses.join(CLAUSE_SEPARATOR);
+        return clauses;
     }
-    clauses.extend(is_sequential(survey).then(|| SEQUENTIAL.to_owned()));
+    clauses.extend(is_sequential(survey).then(|| "sequential".to_owned()));
     // A bound is claimed only if it is complete in each flavor. Searches with a late task are always sampled.
     let flavors = survey.as_written.iter().chain(survey.multi_thread_search());
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
     let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
     match bounds.min() {
-        _ if schedules == 0 => clauses.push("there is no other order to try".to_owned()),
+        _ if schedules(survey) == 0 => clauses.push("there is no other order to try".to_owned()),
         _ if coverages().all(|it| it.places.is_empty()) => clauses.push("nothing raced".to_owned()),
         Some(delays @ 1..) => clauses.push(format!("exhaustive up to {} for one seed", count(delays as u64, "delay"))),
         _ if coverages().all(Coverage::has_all_calls) && coverages().any(|it| !it.calls.is_empty()) => {
@@ -284,23 +285,23 @@ fn claim(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside: &
         }
         _ => clauses.push("no race seen in your own code".to_owned()),
     }
-    clauses.join(CLAUSE_SEPARATOR)
+    clauses
 }
 
 /// The limits of a pass. Unlike its clauses, none of these is ever left out.
-fn gaps(survey: &Survey, budget: &Budget, set_aside: &SetAside) -> Vec<String> {
+fn limits(survey: &Survey, budget: &Budget, set_aside: &SetAside) -> Vec<Limit> {
     let has_unknown =
         survey.searches().any(|it| !it.unknown.is_empty()) || survey.incidents.iter().any(|it| !it.unknown.is_empty());
     let gaps = [
         (has_few_incidents(survey, budget), FEW_INCIDENTS),
         (has_partial_baseline(survey, budget), PARTIAL_BASELINE),
-        (lacks_multi_thread_runtime(survey), ONE_THREAD),
         (has_unknown, "some schedules neither passed nor failed; -v says why"),
         (survey.first.has(Fact::HasLeapt), LEAPT),
     ];
     let excuses = set_aside.counts().into_keys();
     let excuses = excuses.map(|excuse| format!("failures were set aside because {}", excuse.explanation()));
-    excuses.chain(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned())).collect()
+    let remarks = excuses.chain(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
+    remarks.map(|text| LimitKind::Remark.of(text)).chain(one_thread_warning(survey)).collect()
 }
 
 /// Whether the test has never had two tasks or threads ready at once.
@@ -357,9 +358,10 @@ fn side_search_line(condition: &str, searches: &[Searched]) -> Option<String> {
     Some(format!("{condition}: {schedules}, at {tried} of {}", count(places, "place")))
 }
 
-/// Whether the test should have run on several threads too, and its tokio has no such runtime.
-fn lacks_multi_thread_runtime(Survey { first, requested, .. }: &Survey) -> bool {
-    first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !requested.has(Switch::AsWritten)
+/// The warning if the test should have run on several threads too, and its tokio has no such runtime.
+fn one_thread_warning(Survey { first, requested, .. }: &Survey) -> Option<Limit> {
+    let applies = first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !requested.has(Switch::AsWritten);
+    applies.then(|| LimitKind::Warning.of(ONE_THREAD))
 }
 
 fn remarks(survey: &Survey) -> impl Iterator<Item = String> {
@@ -370,7 +372,6 @@ fn remarks(survey: &Survey) -> impl Iterator<Item = String> {
         (lacks_late_search, "no task was made late, because only dependencies have timers (see --budget)"),
         (is_sampled, SAMPLED),
         (is_sampled && is_punctual, "timers fired only when all tasks waited (see --time)"),
-        (lacks_multi_thread_runtime(survey), ONE_THREAD),
         (survey.first.has(Fact::HasLeapt), LEAPT),
         (survey.first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
     ];

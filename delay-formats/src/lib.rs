@@ -6,11 +6,14 @@
 
 #[cfg(feature = "results")]
 pub mod coverage;
+pub mod event;
 pub mod hash;
 pub mod limits;
 pub mod linearizability;
 pub mod memory;
 pub mod numbers;
+#[cfg(feature = "results")]
+pub mod overrides;
 #[macro_use]
 pub mod panics;
 pub mod profile;
@@ -18,6 +21,8 @@ pub mod profile;
 pub mod protocol;
 #[cfg(feature = "deployed")]
 pub mod recording;
+#[cfg(feature = "results")]
+pub mod report;
 pub mod settings;
 pub mod shape;
 pub mod shrink;
@@ -29,8 +34,8 @@ pub mod symptom;
 #[cfg(feature = "results")]
 pub mod trace;
 #[cfg(feature = "results")]
-pub mod variables;
-#[cfg(feature = "results")]
 pub mod verdict;
 #[cfg(feature = "results")]
 pub mod watched;
+#[cfg(feature = "results")]
+pub mod wording;

@@ -201,7 +201,7 @@ fn argument(key: &Ident, value: &Expr, settings: &mut Settings) -> Result<()> {
         return Err(unknown(key));
     };
     let value = ungrouped(value);
-    let shown = match takes {
+    let (shown, argument) = match takes {
         Takes::Facade => {
             settings.facade = Some(value::facade(key, value)?);
             return Ok(());
@@ -210,57 +210,48 @@ fn argument(key: &Ident, value: &Expr, settings: &mut Settings) -> Result<()> {
             let path = value::config(key, value)?;
             let shown = value::spelled(&path.path);
             settings.config = Some(path);
-            shown
+            (shown, None)
         }
         Takes::Explorer => {
             let (explorer, shown) = value::explorer(key, value)?;
             settings.explorer = explorer;
-            shown
+            (shown, None)
         }
         Takes::Word(words) => {
             let (word, variant) = value::word(key, words, value)?;
-            push(settings, key, value, Argument::Variant { of: words.of, name: variant });
-            word.to_owned()
+            (word.to_owned(), Some(Argument::Variant { of: words.of, name: variant }))
         }
         Takes::Number { least, most } => {
             let number = value::number(key, *least, *most, value)?;
-            push(settings, key, value, Argument::Number(number));
-            number.to_string()
+            (number.to_string(), Some(Argument::Number(number)))
         }
         Takes::Faults => {
             let (shown, budgets) = value::faults(key, value)?;
-            push(settings, key, value, Argument::Faults(budgets));
-            shown
+            (shown, Some(Argument::Faults(budgets)))
         }
         Takes::Size => {
             let (text, bytes) = value::size(key, value)?;
-            push(settings, key, value, Argument::Number(bytes));
-            text
+            (text, Some(Argument::Number(bytes)))
         }
         Takes::Fingerprints => {
             let (bits, variant) = value::fingerprints(key, value)?;
-            push(settings, key, value, Argument::Variant { of: "Fingerprints", name: variant });
-            bits.to_string()
+            (bits.to_string(), Some(Argument::Variant { of: "Fingerprints", name: variant }))
         }
         Takes::Flag => {
             let flag = value::flag(key, value)?;
-            push(settings, key, value, Argument::Flag(flag));
-            flag.to_string()
+            (flag.to_string(), Some(Argument::Flag(flag)))
         }
         Takes::Duration => {
             let (text, milliseconds) = value::duration(key, value)?;
-            push(settings, key, value, Argument::Milliseconds(milliseconds));
-            text
+            (text, Some(Argument::Milliseconds(milliseconds)))
         }
     };
+    if let Some(argument) = argument {
+        settings.calls.push(Call { method: key.clone(), argument, span: syn::spanned::Spanned::span(value) });
+    }
     let separator = if settings.summary.is_empty() { "" } else { ";" };
     settings.summary.extend([separator, &key.to_string(), "=", &shown]);
     Ok(())
-}
-
-fn push(settings: &mut Settings, key: &Ident, value: &Expr, argument: Argument) {
-    let span = syn::spanned::Spanned::span(value);
-    settings.calls.push(Call { method: key.clone(), argument, span });
 }
 
 /// Cross checks. Only what is written in the same attribute counts: behind `config` something else may apply.

@@ -31,9 +31,6 @@ pub const FAILS: &str = "fails: ";
 /// Begins the result of a call that may fail while another call runs.
 pub const MAY_FAIL: &str = "may fail: ";
 
-/// Begins the event that says which racing call comes next.
-pub const BEGINS: &str = "begins ";
-
 /// Any text, in a form without tabs or line breaks.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
 pub struct Text(pub String);

@@ -2,7 +2,7 @@
 
 use super::{
     workspace::Workspace,
-    wrapper::{LLVM_ENV, is_local},
+    wrapper::{LLVM_ENV, has, is_local},
 };
 use std::{env, ffi::OsString};
 
@@ -74,7 +74,7 @@ pub(crate) fn optimising_passes(more: &[&str]) -> String {
 /// Whether a call of the compiler keeps its full debug information. Reports need only lines, and a debugger needs more only of the
 /// user's own code.
 pub(crate) fn is_debuggable(words: &[OsString]) -> bool {
-    is_local(words) && words.iter().any(|word| word.to_string_lossy().contains("debuginfo=2"))
+    is_local(words) && has(words, "debuginfo=2")
 }
 
 /// Whether the tests of `workspace` are built for one of the [`TARGETS`].

@@ -10,6 +10,7 @@ pub(crate) mod instrument;
 pub(crate) mod proof;
 pub(crate) mod toolchain;
 pub(crate) mod workspace;
+pub(crate) mod wrapped;
 pub(crate) mod wrapper;
 
 use crate::{

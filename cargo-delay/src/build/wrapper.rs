@@ -29,7 +29,7 @@ const FACADES: [&str; 4] = ["delay-macros", "delay-test", "delay-testkit", "dela
 
 /// The variables that make cargo call this program as its wrapper of rustc, and build in `directory`. The variable `role` tells the
 /// wrapper which engine it builds for.
-pub(crate) fn variables(
+pub(super) fn variables(
     role: &'static str,
     directory: &Path,
     config: &CargoConfig,
@@ -46,7 +46,7 @@ pub(crate) fn variables(
 }
 
 /// Makes a directory for a build through a wrapper, anew if its stamp has changed. Returns the lock that keeps other runs out.
-pub(crate) fn lock_build(targets: &Path, directory: &Path, stamp: &str) -> io::Result<File> {
+pub(super) fn lock_build(targets: &Path, directory: &Path, stamp: &str) -> io::Result<File> {
     if !targets.exists() {
         write(&targets.join(".gitignore"), b"*\n")?;
     }
@@ -90,10 +90,35 @@ pub(crate) fn value<'a>(words: &'a [OsString], flag: &str) -> Option<&'a str> {
     words.windows(2).find(|pair| pair[0] == flag)?[1].to_str()
 }
 
+/// The value of the last `-C NAME=VALUE`, which is the one that counts. A flag without a value gives an empty text.
+pub(crate) fn codegen_option<'a>(words: &'a [OsString], name: &str) -> Option<&'a str> {
+    let option = |pair: &'a [OsString]| match (pair[0].to_str()?, pair[1].to_str()?) {
+        ("-C" | "--codegen", option) => Some(option),
+        (_, "-O") => Some("opt-level=3"),
+        (_, word) => word.strip_prefix("-C").or_else(|| word.strip_prefix("--codegen=")),
+    };
+    let mut options = words.windows(2).filter_map(option).map(|option| option.split_once('=').unwrap_or((option, "")));
+    options.rfind(|(key, _)| key.replace('_', "-") == name).map(|(_, value)| value)
+}
+
+/// Whether any argument in a call of the compiler contains `part`.
+pub(crate) fn has(words: &[OsString], part: &str) -> bool {
+    words.iter().any(|word| word.to_string_lossy().contains(part))
+}
+
+pub(crate) fn is_optimised(words: &[OsString]) -> bool {
+    codegen_option(words, "opt-level").is_some_and(|level| level != "0")
+}
+
+/// Whether rustc will call the linker.
+pub(crate) fn links(words: &[OsString]) -> bool {
+    let mut kinds = words.windows(2).filter(|pair| pair[0] == "--crate-type").map(|pair| &pair[1]).peekable();
+    kinds.peek().is_none() || kinds.any(|kind| kind != "lib" && kind != "rlib")
+}
+
 /// The name that a call of the compiler gives to its outputs, without `lib` and the extension.
 pub(crate) fn output_stem(words: &[OsString]) -> String {
-    let suffix = words.iter().find_map(|word| word.to_str()?.strip_prefix("extra-filename="));
-    [value(words, "--crate-name"), suffix].into_iter().flatten().collect()
+    [value(words, "--crate-name"), codegen_option(words, "extra-filename")].into_iter().flatten().collect()
 }
 
 /// Whether a call of the compiler is for a package that cargo has found by its path.

@@ -6,7 +6,10 @@
 use super::{Cargo, search::RESEARCH};
 use crate::exit::code;
 use clap::{Arg, Command, CommandFactory as _};
-use delay_formats::protocol::MODES;
+use delay_formats::{
+    overrides::{Overrides, REPLAY_ENV, STOP_AT_ENV},
+    settings::Algorithm,
+};
 use std::{
     collections::BTreeSet,
     env, fs,
@@ -70,7 +73,7 @@ fn every_key_and_mode_of_the_attribute_has_one_row_in_the_book() {
     assert!(keys.contains(&"max_delays"), "the list of keys has changed its form");
     let documentation = read(ATTRIBUTE);
     let rows: Vec<_> = documentation.lines().filter_map(|line| line.strip_prefix("/// | `")).collect();
-    for name in keys.into_iter().chain(MODES) {
+    for name in keys.into_iter().chain(Algorithm::ALL.iter().map(|mode| mode.name())) {
         let count = rows.iter().filter(|row| row.split(['`', '(']).next() == Some(name)).count();
         assert_eq!(count, 1, "`{name}` needs one row in {ATTRIBUTE}");
     }
@@ -271,14 +274,27 @@ fn file_keys(path: &str, opening: &str) -> String {
 }
 
 fn variables(delay: &Command) -> String {
-    let items = commented_items("delay-harness/src/harness/config.rs", "const VARIABLES:");
-    let (like_flags, others): (Vec<_>, Vec<_>) = items.into_iter().partition(|(_, comment)| comment.is_empty());
-    for (variable, _) in &like_flags {
+    let others = [
+        ("DELAY_JOBS", "Like `--jobs`, for delay tests. It can be at most 1,024."),
+        (
+            REPLAY_ENV,
+            "Replays the trace at this path instead of searching. With `last`, each test replays its last saved failure.",
+        ),
+        (STOP_AT_ENV, "Like `--stop-at`, for the trace that `DELAY_REPLAY` names."),
+        ("DELAY_RESUME", "With `1`, like `--resume`."),
+        ("DELAY_BEYOND_BOUND", "`warn`, `deny` or `off`, like the attribute's key `beyond_bound`."),
+    ];
+    let like_flags: Vec<_> =
+        Overrides::VARIABLES.iter().filter(|it| others.iter().all(|(other, _)| other != *it)).collect();
+    for variable in &like_flags {
         let long = variable.trim_start_matches("DELAY_").to_lowercase().replace('_', "-");
-        assert!(test_flags(delay).any(|flag| flag.get_long() == Some(&long)), "{variable} needs a flag or a comment");
+        assert!(
+            test_flags(delay).any(|flag| flag.get_long() == Some(&long)),
+            "{variable} needs a flag or a row of its own"
+        );
     }
-    let list = like_flags.iter().map(|(variable, _)| format!("`{variable}`")).collect::<Vec<_>>().join(", ");
+    let list = like_flags.iter().map(|variable| format!("`{variable}`")).collect::<Vec<_>>().join(", ");
     let first = [list, "Like the flag of the same name.".to_owned()];
-    let others = others.into_iter().map(|(variable, comment)| [format!("`{variable}`"), comment]);
+    let others = others.into_iter().map(|(variable, comment)| [format!("`{variable}`"), comment.to_owned()]);
     table(["variable", "meaning"], [first].into_iter().chain(others))
 }

@@ -1,9 +1,13 @@
 //! The options that override the settings of a search.
 
-use clap::Args;
+use clap::{
+    Args,
+    builder::{PossibleValuesParser, TypedValueParser},
+};
 use delay_formats::{
     numbers::parse_milliseconds,
-    protocol::{INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Shard},
+    protocol::{INCONCLUSIVE, JOBS_MAX, Overrides, Shard},
+    settings::{Algorithm, Fingerprints, Reduction},
 };
 use std::path::PathBuf;
 
@@ -26,11 +30,11 @@ pub(crate) struct SearchArgs {
     /// for research.
     ///
     /// Unchanged tests accept only ss.
-    #[arg(long, value_name = "MODE", value_parser = MODES, hide_possible_values = true)]
-    pub(crate) mode: Option<String>,
+    #[arg(long, value_name = "MODE", value_parser = named(Algorithm::ALL, Algorithm::name), hide_possible_values = true)]
+    pub(crate) mode: Option<Algorithm>,
     /// How the exhaustive search of a delay test skips equivalent schedules.
-    #[arg(long, value_name = "NAME", value_parser = REDUCTIONS)]
-    pub(crate) reduction: Option<String>,
+    #[arg(long, value_name = "NAME", value_parser = named(&Reduction::ALL, Reduction::name))]
+    pub(crate) reduction: Option<Reduction>,
     /// The most delays in one schedule. The samples of a delay test may have more, and a failure there is a RISK.
     ///
     /// For unchanged tests the default is 3, although a long test also gets schedules with many more. With 1 or 2, the
@@ -63,7 +67,7 @@ pub(crate) struct SearchArgs {
     pub(crate) max_memory: Option<u64>,
     /// How many bits the search keeps of the hash of a visited state: 64 or 128.
     #[arg(long, value_name = "BITS", value_parser = parse_bits, help_heading = RESEARCH)]
-    pub(crate) fingerprints: Option<u32>,
+    pub(crate) fingerprints: Option<Fingerprints>,
     /// The number of steps after which an execution is cut off.
     ///
     /// By default, the first schedule of an unchanged test may take twenty million steps, and later ones five million
@@ -100,8 +104,8 @@ impl SearchArgs {
         let absolute = |directory: &PathBuf| std::path::absolute(directory).unwrap_or_else(|_| directory.clone());
         Overrides {
             explorer: explorer.clone(),
-            mode: mode.clone(),
-            reduction: reduction.clone(),
+            mode: *mode,
+            reduction: *reduction,
             max_delays: *max_delays,
             seed: *seed,
             budget_ms: *budget,
@@ -131,6 +135,15 @@ pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "expected a number and a unit, KiB, MiB or GiB, such as 512MiB".to_owned())
 }
 
-fn parse_bits(text: &str) -> Result<u32, String> {
-    text.parse().ok().filter(|bits| [64, 128].contains(bits)).ok_or_else(|| "expected 64 or 128".to_owned())
+fn parse_bits(text: &str) -> Result<Fingerprints, String> {
+    Fingerprints::ALL
+        .into_iter()
+        .find(|it| text.parse() == Ok(it.bits()))
+        .ok_or_else(|| "expected 64 or 128".to_owned())
+}
+
+/// Takes the `name` of any value among `all`.
+fn named<T: Copy + Send + Sync>(all: &'static [T], name: fn(T) -> &'static str) -> impl TypedValueParser<Value = T> {
+    PossibleValuesParser::new(all.iter().copied().map(name))
+        .try_map(move |text| all.iter().copied().find(|it| name(*it) == text).ok_or("the name is unknown"))
 }

@@ -2,7 +2,10 @@
 
 use super::*;
 use clap::CommandFactory;
-use delay_formats::protocol::{Overrides, Shard};
+use delay_formats::{
+    protocol::{Overrides, Shard},
+    settings::{Algorithm, Fingerprints, Reduction},
+};
 
 fn parse(words: &[&str]) -> Result<Subcommand, clap::Error> {
     let all = ["cargo-delay", "delay"].iter().chain(words);
@@ -53,8 +56,8 @@ fn overrides_reach_the_request() {
     let words: Vec<&str> = line.split(' ').collect();
     let expected = Overrides {
         explorer: Some("rr".to_owned()),
-        mode: Some("ses+ss".to_owned()),
-        reduction: Some("dpor".to_owned()),
+        mode: Some(Algorithm::SesSs),
+        reduction: Some(Reduction::Dpor),
         max_delays: Some(2),
         seed: Some(7),
         budget_ms: Some(300_000),
@@ -63,7 +66,7 @@ fn overrides_reach_the_request() {
         max_cache: Some(2 << 30),
         max_memory: Some(3 << 30),
         processes: None,
-        fingerprints: Some(128),
+        fingerprints: Some(Fingerprints::Bits128),
         max_steps: Some(6),
         jobs: Some(4),
         shard: Shard::new(2, 4),

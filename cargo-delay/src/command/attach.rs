@@ -6,7 +6,10 @@ use crate::{
     exit::{code::Code, error::Error},
     suite::discover::Test,
 };
-use delay_formats::protocol::ATTACHED_ENV;
+use delay_formats::{
+    overrides::{REPLAY_ENV, STOP_AT_ENV},
+    protocol::ATTACHED_ENV,
+};
 use std::{path::Path, process::Command};
 
 /// The command that replays `trace` on the terminal.
@@ -24,7 +27,7 @@ fn command(test: &Test, trace: &Path, arguments: &AttachArgs) -> Result<Command,
     command.args(["--exact", &test.record.path, "--nocapture", "--include-ignored", "--quiet"]);
     // With more threads libtest warns of a slow test in the middle of the prompt.
     command.arg("--test-threads=1").env(ATTACHED_ENV, "1");
-    command.env("DELAY_REPLAY", trace).env("DELAY_STOP_AT", arguments.stop().unwrap_or_default());
+    command.env(REPLAY_ENV, trace).env(STOP_AT_ENV, arguments.stop().unwrap_or_default());
     Ok(command)
 }
 

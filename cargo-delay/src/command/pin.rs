@@ -22,7 +22,7 @@ use crate::{
 use anstyle::Style;
 use delay_formats::{
     coverage::count,
-    protocol::{self, Command, ErrorKind},
+    protocol::{self, Command, PinState},
     trace::{TestName, Trace, Verdict, pin},
 };
 use std::{
@@ -196,13 +196,13 @@ impl Pinner<'_> {
             return Err(Error::Interrupted);
         }
         match (run.status(), run.story.finished.map(|finished| finished.verdict)) {
-            (_, Some(protocol::Verdict::Error { kind: ErrorKind::Diverged, message })) => Ok(Followed::Stale(message)),
             // Under `#[should_panic]` the process fails although the test has done its work.
             (Status::Error(why), verdict) if verdict != Some(protocol::Verdict::Passed) => {
                 Err(Error::TraceTest(format!("cannot pin {}: {why}", shown(file))))
             }
-            _ => match run.story.notes.into_iter().find(|note| note.ends_with(protocol::NO_LONGER_HAPPENS)) {
-                Some(why) => Ok(Followed::Dormant(why)),
+            _ => match run.story.pins.first().and_then(|pin| Some((&pin.state, pin.state.obstacle()?))) {
+                Some((PinState::Stale { .. }, why)) => Ok(Followed::Stale(why)),
+                Some((_, why)) => Ok(Followed::Dormant(why)),
                 None => Ok(Followed::To(Box::new(pin::load(&to)?))),
             },
         }

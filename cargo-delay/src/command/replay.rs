@@ -242,7 +242,7 @@ mod tests {
     #[test]
     fn the_exit_code_goes_by_the_outcome() {
         let replayed = |outcome| {
-            Event::Replayed(Replayed { outcome, recorded: String::new(), seen: String::new(), report: String::new() })
+            Event::Replayed(Replayed { outcome, recorded: String::new(), seen: String::new(), report: "".into() })
         };
         let of = |outcome| code(&run(vec![replayed(outcome), finished(Verdict::Failed)], exit_101()));
         assert_eq!(of(ReplayOutcome::AsRecorded), Code::Ok);

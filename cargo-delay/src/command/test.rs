@@ -2,8 +2,8 @@
 
 use super::{find_tests, unused_pins, verbosity};
 use crate::{
-    build::{cargo_config::CargoConfig, workspace::Workspace},
-    cli::{MessageFormat, NoTests, OutputArgs, SearchArgs, TestArgs, UnchangedArgs},
+    build::workspace::Workspace,
+    cli::{MessageFormat, NoTests, OutputArgs, TestArgs, UnchangedArgs, cargo::CargoArgs},
     exit::{code::Code, error::Error},
     model::optimise,
     report::{
@@ -25,15 +25,9 @@ use crate::{
 };
 use delay_formats::{
     numbers::count,
-    protocol::{self, Command, Shard},
-    variables::{BUDGET, SAMPLES},
+    protocol::{Command, Overrides},
 };
 use std::{io::Write as _, thread, time::Instant};
-
-/// The variables by which a person sets the threads of a search, its part and its checkpoint, without this command.
-const JOBS_ENV: &str = "DELAY_JOBS";
-const SHARD_ENV: &str = "DELAY_SHARD";
-const CHECKPOINT_ENV: &str = "DELAY_CHECKPOINT";
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -44,14 +38,15 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     let file = SettingsFile::load(&workspace)?;
     file.select_kinds(&mut arguments.cargo);
     let arguments @ TestArgs { search, unchanged, runner, export, cargo, .. } = &arguments;
-    let shard = shard(search, &workspace.config)?;
+    let variable = |name: &str| workspace.config.variable(name)?.into_string().ok();
+    let settings = &search.overrides().or_variables(variable).map_err(|error| Error::Usage(error.to_string()))?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
     if cargo.is_unchanged() {
         UnchangedArgs::refuse_exhaustive_options(arguments)?;
     }
-    let is_provisional = starts_provisionally(&workspace, arguments)?;
+    let is_provisional = starts_provisionally(&workspace, cargo, settings)?;
     let found = find_tests(&workspace, cargo, output)?;
-    let remarks = |findings: &Findings| remarks(&workspace, arguments, &file, &found, findings, output);
+    let remarks = |findings: &Findings| remarks(&workspace, cargo, settings, &file, &found, findings, output);
     let mut tests = filter.select(&found.tests);
     filter::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
     unchanged.apply(&file, &mut tests, shows_details(arguments, output));
@@ -66,12 +61,12 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     }
     refuse_idle_options(arguments, &found.tests, &tests)?;
     let interrupt = Interrupt::listen()?;
-    let plans = plans(&tests, arguments, &workspace.config, &interrupt, is_provisional);
+    let plans = plans(&tests, arguments, settings, &interrupt, is_provisional);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
-    let mut report = Report::new(&tests, skipped, terminal, meter).with_budget(budget(search, &workspace.config));
+    let mut report = Report::new(&tests, skipped, terminal, meter);
     report.begin()?;
-    let mut saved = SavedReport::of(shard, &tests);
+    let mut saved = SavedReport::of(settings.shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
     let (mut reach, mut findings) = (ReachTable::default(), Findings::default());
     let result = run_plans(&plans, &workspace, arguments, output, |happening| {
@@ -113,18 +108,18 @@ fn refuse_idle_options(arguments: &TestArgs, built: &[Test], selected: &[Test]) 
 }
 
 /// Whether the run begins with a provisional build. A checkpoint belongs to one binary, so its search is optimised from the start.
-fn starts_provisionally(workspace: &Workspace, arguments: &TestArgs) -> Result<bool, Error> {
-    if arguments.search.checkpoint.is_some() || is_set(CHECKPOINT_ENV, &workspace.config) {
+fn starts_provisionally(workspace: &Workspace, cargo: &CargoArgs, settings: &Overrides) -> Result<bool, Error> {
+    if settings.checkpoint.is_some() {
         optimise::request(workspace)?;
     }
-    Ok(optimise::is_provisional(workspace, &arguments.cargo))
+    Ok(optimise::is_provisional(workspace, cargo))
 }
 
 /// Runs the tests, and builds them again with more optimisation when they need that.
 fn run_plans(
     plans: &[Plan<'_>],
     workspace: &Workspace,
-    TestArgs { strict, search, unchanged, cargo, .. }: &TestArgs,
+    TestArgs { strict, unchanged, cargo, .. }: &TestArgs,
     output: &OutputArgs,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
@@ -148,11 +143,9 @@ fn run_plans(
         }
         Ok(find_tests(workspace, &cargo, output)?.tests)
     };
-    let is_bounded =
-        budget(search, &workspace.config).or(search.samples).is_some() || is_set(SAMPLES.name, &workspace.config);
     rounds::run(
         plans,
-        |plan| unchanged.shared_budget(plan.tests, is_bounded),
+        |plan| unchanged.shared_budget(plan.tests, plan.overrides.budget_ms.or(plan.overrides.samples).is_some()),
         rebuild,
         |mut event| {
             if *strict && let RunEvent::Ended(_, run) = &mut event {
@@ -162,15 +155,6 @@ fn run_plans(
             tell(event)
         },
     )
-}
-
-/// The milliseconds that the user has given to each test.
-fn budget(search: &SearchArgs, config: &CargoConfig) -> Option<u64> {
-    search.budget.or_else(|| BUDGET.parse(config.variable(BUDGET.name)?.to_str()?).ok())
-}
-
-fn is_set(variable: &str, config: &CargoConfig) -> bool {
-    config.variable(variable).is_some_and(|value| !value.is_empty())
 }
 
 /// Whether the run prints or saves the details of each result.
@@ -186,7 +170,7 @@ fn is_unchanged(test: &Test) -> bool {
 fn plans<'a>(
     tests: &'a [Test],
     TestArgs { search, runner, cargo, .. }: &TestArgs,
-    config: &CargoConfig,
+    settings: &Overrides,
     interrupt: &'a Interrupt,
     is_provisional: bool,
 ) -> Vec<Plan<'a>> {
@@ -197,10 +181,13 @@ fn plans<'a>(
         // A delay test searches on all cores, an unchanged test on one and on those that are idle.
         let are_unchanged = tests.iter().all(is_unchanged);
         let threads = runner.test_threads.map_or(if are_unchanged { cores } else { 1 }, |threads| threads as usize);
+        // The tests that run at a time share the memory, and the cores too unless the user has said how many each one gets.
+        let processes = threads.min(tests.len()).max(1);
+        let jobs = settings.jobs.or(u32::try_from((self::cores() / processes).max(1)).ok());
         Plan {
             tests,
             request: if runner.reach && !are_unchanged { Command::Reach } else { Command::Test },
-            overrides: overrides(search, config, threads.min(tests.len())),
+            overrides: Overrides { processes: u32::try_from(processes).ok(), jobs, ..settings.clone() },
             threads,
             cores,
             on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
@@ -214,13 +201,13 @@ fn plans<'a>(
 /// What the run did not look at, and what names a test that is not there.
 fn remarks(
     workspace: &Workspace,
-    arguments: &TestArgs,
+    cargo: &CargoArgs,
+    settings: &Overrides,
     file: &SettingsFile<'_>,
     found: &Found,
     findings: &Findings,
     output: &OutputArgs,
 ) -> Vec<String> {
-    let cargo = &arguments.cargo;
     let mut warnings: Vec<_> =
         unused_pins::all(workspace, cargo, &found.tests).iter().map(|it| format!("unused pin {it}")).collect();
     // An entry may be for a test that was not built.
@@ -229,7 +216,7 @@ fn remarks(
         warnings.extend(file.unused(&found.tests));
     }
     // A shard has only a part of each search.
-    if matches!(shard(&arguments.search, &workspace.config), Ok(None)) {
+    if settings.shard.is_none() {
         warnings.extend(file.outdated(findings, &found.tests, is_whole && found.left_out.is_empty()));
     }
     let mut remarks: Vec<_> = warnings.iter().map(|text| format!("{WARNING}warning{WARNING:#}: {text}")).collect();
@@ -247,19 +234,6 @@ fn remarks(
 
 fn say(lines: &[String]) -> Result<(), Error> {
     lines.iter().try_for_each(|line| writeln!(anstream::stderr(), "{line}")).map_err(Error::Output)
-}
-
-/// Which part of the run this is, if somebody divided it.
-fn shard(search: &SearchArgs, config: &CargoConfig) -> Result<Option<Shard>, Error> {
-    let variable = config.variable(SHARD_ENV).and_then(|text| text.into_string().ok()).filter(|text| !text.is_empty());
-    match (search.shard, variable) {
-        (Some(shard), _) => Ok(Some(shard)),
-        (None, Some(text)) => {
-            let shard = text.parse().map_err(|error| Error::Usage(format!("the variable {SHARD_ENV}: {error}")))?;
-            Ok(Some(shard))
-        }
-        (None, None) => Ok(None),
-    }
 }
 
 /// What is said and done if the filter admits nothing.
@@ -284,16 +258,6 @@ fn without_tests(action: NoTests, found: &Found, filter: &Filter) -> Result<Code
         NoTests::Pass => {}
     }
     Ok(Code::Ok)
-}
-
-/// The overrides, with the memory shared between `tests_at_a_time`, and the cores too unless somebody has said how many to use.
-fn overrides(search: &SearchArgs, config: &CargoConfig, tests_at_a_time: usize) -> protocol::Overrides {
-    let mut overrides = search.overrides();
-    overrides.processes = u32::try_from(tests_at_a_time.max(1)).ok();
-    if overrides.jobs.is_none() && config.variable(JOBS_ENV).is_none() {
-        overrides.jobs = u32::try_from((cores() / tests_at_a_time.max(1)).max(1)).ok();
-    }
-    overrides
 }
 
 fn cores() -> usize {

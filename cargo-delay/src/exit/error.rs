@@ -4,10 +4,7 @@
 
 use crate::exit::code::Code;
 use cargo_metadata::camino::Utf8PathBuf;
-use delay_formats::{
-    protocol::{RecordError, RequestError},
-    trace::pin::PinError,
-};
+use delay_formats::{protocol::RecordError, trace::pin::PinError};
 use std::{fmt, io, path::PathBuf};
 
 /// A reason to stop.
@@ -35,8 +32,6 @@ pub(crate) enum Error {
     Toolchain(String),
     /// Nothing to run.
     NoTests(String),
-    /// A request cannot be written.
-    Request(RequestError),
     /// A file or directory of ours cannot be used.
     File { path: PathBuf, error: io::Error },
     /// A trace cannot be read or written.
@@ -78,7 +73,6 @@ impl Error {
             Self::NoTests(_) => Code::NoTests,
             Self::Process { program: _, error: _ }
             | Self::Config(_)
-            | Self::Request(_)
             | Self::File { path: _, error: _ }
             | Self::Trace(_)
             | Self::TraceTest(_)
@@ -117,7 +111,6 @@ impl fmt::Display for Error {
             Self::Record { path, error } => write!(f, "in the test binary {path}: {error}"),
             Self::List { path, why } => write!(f, "cannot list the tests of {path}: {why}"),
             Self::Hooks { binary, why } => write!(f, "the tests of {binary} cannot be explored: {why}"),
-            Self::Request(error) => error.fmt(f),
             Self::File { path, error } => write!(f, "cannot use {}: {error}", path.display()),
             Self::Trace(error) => error.fmt(f),
             Self::Report(error) => error.fmt(f),
@@ -138,11 +131,5 @@ impl From<PinError> for Error {
 impl From<ReportError> for Error {
     fn from(error: ReportError) -> Self {
         Self::Report(error)
-    }
-}
-
-impl From<RequestError> for Error {
-    fn from(error: RequestError) -> Self {
-        Self::Request(error)
     }
 }

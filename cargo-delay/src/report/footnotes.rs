@@ -1,20 +1,19 @@
 //! The remarks of passing tests. Each is printed once, above the summary, and the tests refer to it by number.
 
 use crate::report::style::WARNING;
-
-const WARNS: &str = "warning: ";
+use delay_formats::coverage::{Limit, LimitKind};
 
 /// The remarks of a run, in the order they were first made.
 #[derive(Debug, Default)]
-pub(crate) struct Footnotes(Vec<String>);
+pub(crate) struct Footnotes(Vec<Limit>);
 
 impl Footnotes {
-    /// Makes a footnote of each line of `remarks`, and returns their marks, each after a space.
-    pub(crate) fn marks(&mut self, remarks: &str) -> String {
+    /// Makes a footnote of each of the `remarks`, and returns their marks, each after a space.
+    pub(crate) fn marks(&mut self, remarks: &[Limit]) -> String {
         let mut text = String::new();
-        for remark in remarks.lines().map(str::trim) {
+        for remark in remarks {
             let index = self.0.iter().position(|known| known == remark).unwrap_or_else(|| {
-                self.0.push(remark.to_owned());
+                self.0.push(remark.clone());
                 self.0.len() - 1
             });
             text.extend([" ", &mark(index, remark)]);
@@ -24,14 +23,17 @@ impl Footnotes {
 
     /// Each remark behind its mark.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let line =
-            |(index, remark): (usize, &String)| format!("{} {}", mark(index, remark), remark.trim_start_matches(WARNS));
+        let line = |(index, remark): (usize, &Limit)| format!("{} {}", mark(index, remark), remark.text);
         self.0.iter().enumerate().map(line).collect()
     }
 }
 
 /// A warning is still seen as one beside its test.
-fn mark(index: usize, remark: &str) -> String {
+fn mark(index: usize, remark: &Limit) -> String {
     let number = index + 1;
-    if remark.starts_with(WARNS) { format!("{WARNING}[warning {number}]{WARNING:#}") } else { format!("[{number}]") }
+    if remark.kind == LimitKind::Warning {
+        format!("{WARNING}[warning {number}]{WARNING:#}")
+    } else {
+        format!("[{number}]")
+    }
 }

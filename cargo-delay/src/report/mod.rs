@@ -6,12 +6,12 @@ pub(crate) mod diagram;
 pub(crate) mod export;
 mod footnotes;
 mod libtest;
+mod old_reports;
 mod printable;
 pub(crate) mod progress;
 pub(crate) mod reach;
 pub(crate) mod saved_report;
 pub(crate) mod saving;
-mod schedule;
 pub(crate) mod style;
 mod summary;
 pub(crate) mod terminal;
@@ -21,11 +21,11 @@ use crate::{
     report::{progress::Meter, terminal::Terminal},
     run::{
         RunEvent,
-        outcome::{Status, TestRun},
+        outcome::{Position, Status, TestRun},
     },
     suite::discover::Test,
 };
-use delay_formats::protocol::Progress;
+use delay_formats::protocol::PinState;
 use std::{
     collections::BTreeMap,
     io::{self, Write},
@@ -39,9 +39,7 @@ pub(crate) struct Report<'a, W> {
     tests: &'a [Test],
     terminal: Terminal<W>,
     meter: Meter,
-    running: BTreeMap<usize, Option<Progress>>,
-    /// The time in milliseconds that all tests have in place of their own.
-    budget: Option<u64>,
+    running: BTreeMap<usize, Option<Position>>,
     started: Instant,
     summary: Summary,
 }
@@ -50,12 +48,7 @@ impl<'a, W: Write> Report<'a, W> {
     /// A report about `tests`, `skipped` further ones being left out.
     pub(crate) fn new(tests: &'a [Test], skipped: usize, terminal: Terminal<W>, meter: Meter) -> Self {
         let summary = Summary { meant: tests.len(), skipped, ..Summary::default() };
-        Self { tests, terminal, meter, running: BTreeMap::new(), budget: None, started: Instant::now(), summary }
-    }
-
-    /// For a run that overrides the budgets of its tests.
-    pub(crate) fn with_budget(self, budget: Option<u64>) -> Self {
-        Self { budget, ..self }
+        Self { tests, terminal, meter, running: BTreeMap::new(), started: Instant::now(), summary }
     }
 
     /// Says what will run.
@@ -96,8 +89,8 @@ impl<'a, W: Write> Report<'a, W> {
 
     fn count(&mut self, index: usize, run: &TestRun) {
         let summary = &mut self.summary;
-        summary.without_choice += usize::from(run.had_no_choice());
-        summary.sequential += usize::from(run.is_sequential());
+        summary.without_choice += usize::from(run.pass().is_some_and(|it| it.has_no_choice));
+        summary.sequential += usize::from(run.pass().is_some_and(|it| it.is_sequential));
         summary.databases.extend(&run.story.databases);
         summary.count_pairs(&run.story);
         summary.denied += usize::from(run.story.is_denied);
@@ -113,13 +106,12 @@ impl<'a, W: Write> Report<'a, W> {
                 summary.failures.push((index, run.elapsed, status));
             }
         }
-        summary.pending +=
-            run.story.pins.iter().filter(|pin| pin.verdict == delay_formats::protocol::PinVerdict::Pending).count();
+        summary.pending += run.story.pins.iter().filter(|pin| pin.state == PinState::Pending).count();
     }
 
     fn show_progress(&mut self) -> io::Result<()> {
-        let Self { tests, terminal, meter, running, budget, started, summary } = self;
-        let line = progress::line(tests, running, summary, *budget);
+        let Self { tests, terminal, meter, running, started, summary } = self;
+        let line = progress::line(tests, running, summary);
         match meter.show(line, summary.run(), started.elapsed()) {
             Some(line) => terminal.running(&line),
             None => Ok(()),

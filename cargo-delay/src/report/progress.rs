@@ -2,8 +2,8 @@
 //!
 //! Invariant: only a bar redraws; whatever else is written goes through [`Meter::hidden`], so that it never lands in one.
 
-use crate::{cli::ShowProgress, report::summary::Summary, suite::discover::Test};
-use delay_formats::{coverage::count, limits::BUDGET_DEFAULT_SECONDS, numbers::parse_milliseconds, protocol::Progress};
+use crate::{cli::ShowProgress, report::summary::Summary, run::outcome::Position, suite::discover::Test};
+use delay_formats::{coverage::count, protocol::Progress};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
     collections::BTreeMap,
@@ -91,18 +91,13 @@ fn bar(total: usize) -> ProgressBar {
 }
 
 /// Where the oldest running test is. What matters most comes first, because the end is cut to fit.
-pub(crate) fn line(
-    tests: &[Test],
-    running: &BTreeMap<usize, Option<Progress>>,
-    summary: &Summary,
-    budget: Option<u64>,
-) -> String {
+pub(crate) fn line(tests: &[Test], running: &BTreeMap<usize, Option<Position>>, summary: &Summary) -> String {
     let Some((index, progress)) = running.first_key_value() else { return String::new() };
     let test = &tests[*index];
     let mut parts = Vec::new();
-    if let Some(Progress { executions, states, delays, elapsed_ms, .. }) = *progress {
+    if let Some(Position { progress: Progress { executions, states, delays, elapsed_ms, .. }, budget_ms }) = *progress {
         parts.push(format!("bound {delays}"));
-        parts.push(match budget.or_else(|| own_budget(&test.record.config)).filter(|it| *it > elapsed_ms) {
+        parts.push(match budget_ms.filter(|it| *it > elapsed_ms) {
             Some(budget) => format!("{} left", time(budget - elapsed_ms)),
             None => format!("{} so far", time(elapsed_ms)),
         });
@@ -113,16 +108,6 @@ pub(crate) fn line(
         parts.push(format!("{} more", running.len() - 1));
     }
     parts.join(", ")
-}
-
-/// The budget in an attribute's settings; none if it may stand in a shared `config`, which only the test can read.
-fn own_budget(settings: &str) -> Option<u64> {
-    let value = |key: &str| settings.split(';').find_map(|setting| setting.strip_prefix(key));
-    match (value("budget="), value("config=")) {
-        (Some(budget), _) => parse_milliseconds(budget).ok(),
-        (None, Some(_)) => None,
-        (None, None) => Some(BUDGET_DEFAULT_SECONDS * 1_000),
-    }
 }
 
 fn time(milliseconds: u64) -> String {
@@ -156,15 +141,13 @@ mod tests {
         let tests = [test("ex::ring", "elects", false), test("ex", "votes", false)];
         let progress =
             Progress { executions: 1_234_567, steps: 999, states: 1_000, frontier: 12, delays: 2, elapsed_ms: 5 };
-        let running = BTreeMap::from([(0, Some(progress)), (1, None)]);
         let summary = Summary { meant: 5, passed: 3, ..Summary::default() };
-        let with = |budget| line(&tests, &running, &summary, budget);
-        assert_eq!(with(None), "bound 2, 10s left, 1,000 states, 4/5 elects, 1 more");
-        assert!(with(Some(1)).contains("s so far"));
+        let with = |budget_ms| line(&tests, &[(0, Some(Position { progress, budget_ms })), (1, None)].into(), &summary);
+        assert_eq!(with(Some(10_000)), "bound 2, 10s left, 1,000 states, 4/5 elects, 1 more");
+        assert!([Some(1), None].map(with).iter().all(|line| line.contains("s so far")));
         for (budget, left) in [(65_000, "1m05s"), (7_260_000, "2h01m")] {
             assert!(with(Some(budget)).starts_with(&format!("bound 2, {left} left")));
         }
-        assert_eq!((own_budget("config=A;budget=2m"), own_budget("config=A")), (Some(120_000), None));
     }
 
     #[test]

@@ -3,20 +3,21 @@
 //! Invariants: a file holds all of a report or what it held before; a report names every test that was meant to run, run or not;
 //! the version is looked at before anything else.
 
+use super::old_reports;
 use crate::{
     cli::partition::Partition,
     exit::error::ReportError,
     run::outcome::{Status, TestRun},
     suite::discover::Test,
 };
-use delay_formats::protocol::{Finding, Finished, Shard, TestRecord};
+use delay_formats::protocol::{Finding, Finished, Pin, Shard, TestRecord};
 use serde::{Deserialize, Serialize};
 use std::{fs, path::Path};
 
 /// The version of the file. A change of any field, here, of [`Status`] or in what the protocol says of a test, is a new one.
-const VERSION: u32 = 6;
+const VERSION: u32 = 7;
 
-/// It has neither partitions nor risks, and is otherwise the same.
+/// Version 4 has neither partitions nor risks. Up to version 6, reports and summaries are text, which `old_reports.rs` reads.
 const OLDEST_VERSION: u32 = 4;
 
 /// How a run went.
@@ -51,6 +52,8 @@ pub(crate) struct SavedTest {
     /// What it found, what it warned of.
     pub(crate) findings: Vec<Finding>,
     pub(crate) warnings: Vec<String>,
+    /// The states of its pins.
+    pub(crate) pins: Vec<Pin>,
     /// Its last word, if it had one.
     pub(crate) finished: Option<Finished>,
     /// From the start of its process to its end.
@@ -69,6 +72,7 @@ impl SavedReport {
                 end: None,
                 findings: Vec::new(),
                 warnings: Vec::new(),
+                pins: Vec::new(),
                 finished: None,
                 elapsed_ms: 0,
             }
@@ -106,7 +110,11 @@ impl SavedReport {
                 "it is of version {report_version}, this cargo-delay reads {OLDEST_VERSION} to {VERSION}: {advice}"
             )));
         }
-        serde_json::from_str(text).map_err(no_report)
+        let mut report = serde_json::from_str(text).map_err(no_report)?;
+        if report_version < VERSION {
+            old_reports::migrate(&mut report);
+        }
+        serde_json::from_value(report).map_err(no_report)
     }
 }
 
@@ -121,6 +129,7 @@ impl SavedTest {
         self.end = Some(run.status());
         self.findings.clone_from(&run.story.findings);
         self.warnings.clone_from(&run.story.warnings);
+        self.pins.clone_from(&run.story.pins);
         self.finished.clone_from(&run.story.finished);
         self.elapsed_ms = u64::try_from(run.elapsed.as_millis()).unwrap_or(u64::MAX);
     }
@@ -167,7 +176,22 @@ mod tests {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reports/version-4.json");
         let then = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
         let report = SavedReport::load(&path).unwrap();
-        assert!(report.partition.is_none() && holds(&serde_json::to_value(report).unwrap(), &then));
+        let mut now = serde_json::to_value(&report).unwrap();
+        for (at, test) in report.tests.iter().enumerate() {
+            if let Some(covered) = now["tests"][at].pointer_mut("/finished/covered").filter(|it| !it.is_null()) {
+                let mut old = covered["coverage"].take();
+                (old["settings"], old["stop"]) = (covered["settings"].take(), covered["stop"].take());
+                (old["shard"], old["loops"], old["noticed"]) =
+                    (old["part"]["of"].take(), old["lassos"].take(), old["totals"].take());
+                *covered = old;
+            }
+            for (index, finding) in test.findings.iter().enumerate() {
+                now["tests"][at]["findings"][index]["report"] = finding.report.to_string().into();
+            }
+        }
+        assert!(
+            report.partition.is_none() && report.tests.iter().any(|it| !it.findings.is_empty()) && holds(&now, &then)
+        );
     }
 
     /// Whether `now` has every field of `then`, with its value.
@@ -191,8 +215,8 @@ mod tests {
         assert!(refused("").contains("report.json: it was not written by `cargo delay test --report`"));
         assert!(refused(&report[..report.len() - 9]).contains("it was not written by"), "cut short");
         assert!(
-            refused(&report.replace("report_version\":6", "report_version\":1"))
-                .contains("it is of version 1, this cargo-delay reads 4 to 6")
+            refused(&report.replace("report_version\":7", "report_version\":1"))
+                .contains("it is of version 1, this cargo-delay reads 4 to 7")
         );
         assert!(refused(&report.replace("1/1", "3/2")).contains("\"3/2\" is not a shard"));
         fs::remove_file(&path).unwrap();

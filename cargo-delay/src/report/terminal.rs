@@ -8,8 +8,7 @@ use crate::{
         footnotes::Footnotes,
         libtest,
         printable::{printable, without_control_characters, without_workflow_commands},
-        schedule,
-        style::{BINARY, COLUMNS, COUNT, ERROR, GOOD, NAME, WARNING},
+        style::{BINARY, COLUMNS, COUNT, ERROR, FAULT, GOOD, NAME, WARNING},
         summary::{Summary, Verbosity},
     },
     run::outcome::{Leave, Status, TestRun, progress_words},
@@ -17,10 +16,10 @@ use crate::{
 };
 use anstyle::Style;
 use console::{Term, measure_text_width, truncate_str};
-use delay_driver::statement::CLAUSE_SEPARATOR;
 use delay_formats::{
-    protocol::{Failing, Finding, Finished, Pin, PinVerdict, ReplayOutcome, Replayed, TestRecord},
-    trace::wrap::wrap,
+    coverage,
+    protocol::{Failing, Finding, Finished, Pin, PinState, ReplayOutcome, Replayed, TestRecord},
+    report::{Report, Tone, wrap},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -50,7 +49,8 @@ pub(crate) struct Terminal<W> {
     verbosity: Verbosity,
     /// The directory that paths are shown from; empty if there is none.
     here: PathBuf,
-    has_mentioned_delays: bool,
+    /// A passing test has had more than one schedule.
+    has_searched: bool,
     footnotes: Footnotes,
     /// By the key of a cause, the name of the first test whose finding with that cause was shown.
     causes: BTreeMap<String, String>,
@@ -72,7 +72,7 @@ impl<W: Write> Terminal<W> {
             out,
             verbosity,
             here,
-            has_mentioned_delays: false,
+            has_searched: false,
             footnotes: Footnotes::default(),
             causes: BTreeMap::new(),
             columns: usize::MAX,
@@ -161,11 +161,12 @@ impl<W: Write> Terminal<W> {
             return self.notes(run, "");
         }
         let finished = run.story.finished.as_ref();
-        let summary = finished.and_then(|finished| finished.summary.as_deref());
-        let text = summary.or(finished.map(|finished| finished.coverage.as_str())).unwrap_or_default();
+        let summary = finished.and_then(|finished| finished.summary.as_ref());
+        let text = &summary.map(ToString::to_string).or(finished.map(|it| it.coverage.clone())).unwrap_or_default();
         let line = format!("{head}: {text}");
-        if *status == Status::Passed && summary.is_some() {
-            self.pass(&head, text, RESULT_COLUMNS)?;
+        if let Some(summary) = run.pass() {
+            self.has_searched |= finished.is_some_and(|finished| finished.executions > 1);
+            self.pass(&head, summary, RESULT_COLUMNS)?;
         } else if test.unchanged.is_some() && measure_text_width(&line) <= RESULT_COLUMNS {
             self.block(&line)?;
         } else {
@@ -176,17 +177,12 @@ impl<W: Write> Terminal<W> {
         self.notes(run, "")
     }
 
-    /// A pass is one line. Its claim loses its last clauses to fit into the `columns`, and the further lines of `text` become footnotes.
-    fn pass(&mut self, head: &str, text: &str, columns: usize) -> io::Result<()> {
-        let (mut claim, remarks) = text.split_once('\n').unwrap_or((text, ""));
-        let marks = self.footnotes.marks(remarks);
-        while measure_text_width(&format!("{head}: {claim}{marks}")) > columns
-            && let Some((shorter, _)) = claim.rsplit_once(CLAUSE_SEPARATOR)
-        {
-            claim = shorter;
-        }
-        self.has_mentioned_delays |= claim.contains(" delay");
-        self.block(&format!("{head}: {claim}{marks}"))
+    /// A pass is one line. It loses its last clauses to fit into the `columns`, and its limits become footnotes.
+    fn pass(&mut self, head: &str, summary: &coverage::Summary, columns: usize) -> io::Result<()> {
+        let marks = self.footnotes.marks(&summary.limits);
+        let line = |clauses| format!("{head}: {}{marks}", summary.claim(clauses));
+        let fitting = (2..=summary.clauses.len()).rfind(|clauses| measure_text_width(&line(*clauses)) <= columns);
+        self.block(&line(fitting.unwrap_or(1)))
     }
 
     fn status_line(&mut self, test: &Test, status: &Status, elapsed: Duration) -> io::Result<()> {
@@ -198,8 +194,9 @@ impl<W: Write> Terminal<W> {
         let story = &run.story;
         match (&story.finished, &story.progress) {
             (Some(Finished { summary: Some(summary), .. }), _) if self.verbosity != Verbosity::Verbose => {
+                let summary = summary.to_string();
                 if !said.contains(summary.lines().next().unwrap_or_default()) {
-                    self.details(summary)?;
+                    self.details(&summary)?;
                 }
             }
             (Some(finished), _) if said.contains(&finished.coverage) => {}
@@ -219,23 +216,21 @@ impl<W: Write> Terminal<W> {
         for warning in story.warnings.iter().filter(|warning| !said.contains(warning.as_str())) {
             self.details(&format!("{WARNING}warning{WARNING:#}: {warning}"))?;
         }
-        for Pin { name, verdict, path } in &story.pins {
-            let words = match verdict {
+        for Pin { name, state, path } in &story.pins {
+            let words = match state {
                 // If the search fails, the bug may only have moved.
-                PinVerdict::Fixed if matches!(run.status(), Status::Passed | Status::Unfinished) => {
+                PinState::Fixed if matches!(run.status(), Status::Passed | Status::Unfinished) => {
                     self.details(&format!("{GOOD}fixed{GOOD:#}: the pinned trace {name} no longer fails"))?;
                     continue;
                 }
-                PinVerdict::Fails if run.status() == Status::Failed => "fails",
-                PinVerdict::Passes | PinVerdict::Fixed | PinVerdict::Fails | PinVerdict::Diverged
-                    if self.verbosity != Verbosity::Verbose =>
-                {
-                    continue;
-                }
-                PinVerdict::Passes | PinVerdict::Fixed => "passes",
-                PinVerdict::Fails => "still fails",
-                PinVerdict::Diverged => "no longer applies",
-                PinVerdict::Pending => "waits to be accepted",
+                PinState::Fails if run.status() == Status::Failed => "fails",
+                PinState::Pending => "waits to be accepted",
+                _ if self.verbosity != Verbosity::Verbose => continue,
+                // A note or a warning says more.
+                PinState::Dormant { .. } | PinState::Undecided { .. } => continue,
+                PinState::Passes | PinState::Fixed => "passes",
+                PinState::Fails => "still fails",
+                PinState::Stale { .. } => "no longer applies",
             };
             let path = self.shown(path).to_owned();
             self.details(&format!("pinned trace {name} {words}: {path}"))?;
@@ -243,18 +238,26 @@ impl<W: Write> Terminal<W> {
         Ok(())
     }
 
-    /// One finding: the test's report as it is, and how to replay it.
+    /// One finding. Its report begins with its title, and ends with the command that replays it.
     fn finding(&mut self, test: &Test, finding: &Finding) -> io::Result<()> {
-        let Finding { title, report, trace_path: _, replay } = finding;
         writeln!(self.out, "\n{ERROR}--- FINDING:{ERROR:#} {} {ERROR}---{ERROR:#}", name(test))?;
-        if !report.contains(title.as_str()) {
-            self.block(title)?;
-        }
-        self.block(&schedule::coloured(report))?;
-        if !replay.is_empty() && !report.contains(replay.as_str()) {
-            writeln!(self.out, "replay with: {replay}")?;
-        }
+        self.report(&finding.report)?;
         writeln!(self.out)
+    }
+
+    /// A report, with colours for its delays, its faults and the event that fails.
+    fn report(&mut self, report: &Report) -> io::Result<()> {
+        let mut lines = Vec::new();
+        for (row, text) in report.rows.iter().zip(report.texts()) {
+            let style = match row.tone() {
+                Some(Tone::Turn) => WARNING,
+                Some(Tone::Fault) => FAULT,
+                Some(Tone::Failure) => ERROR,
+                None => Style::new(),
+            };
+            lines.extend(text.split('\n').map(|line| format!("{style}{line}{style:#}")));
+        }
+        self.block(&lines.join("\n"))
     }
 
     /// A finding that has been shown in full for the `first` test that had it.
@@ -266,10 +269,7 @@ impl<W: Write> Terminal<W> {
 
     /// What the process printed, without what is shown already.
     fn output(&mut self, test: &Test, run: &TestRun) -> io::Result<()> {
-        let mut text = libtest::without_its_lines(&run.output, &test.record.path);
-        for Finding { title: _, report, trace_path: _, replay: _ } in &run.story.findings {
-            text = text.replace(report.trim(), "[the finding above]");
-        }
+        let text = libtest::without_its_lines(&run.output, &test.record.path);
         if text.trim().is_empty() {
             return Ok(());
         }
@@ -283,12 +283,8 @@ impl<W: Write> Terminal<W> {
     /// How a replay went.
     pub(crate) fn replayed(&mut self, test: &Test, replayed: &Replayed, run: &TestRun) -> io::Result<()> {
         let Replayed { outcome, recorded, seen, report } = replayed;
-        let findings = &run.story.findings;
-        for finding in findings {
-            self.finding(test, finding)?;
-        }
-        if !report.trim().is_empty() && findings.iter().all(|finding| !finding.report.contains(report.trim())) {
-            self.block(&schedule::coloured(report))?;
+        if !report.rows.is_empty() {
+            self.report(report)?;
         }
         let (word, style) = match outcome {
             ReplayOutcome::AsRecorded => ("REPLAYED", GOOD),
@@ -313,7 +309,7 @@ impl<W: Write> Terminal<W> {
         let style = if summary.fails() { ERROR } else { GOOD };
         writeln!(self.out, "{}", "-".repeat(12))?;
         self.details(&self.footnotes.lines().join("\n"))?;
-        if self.has_mentioned_delays {
+        if self.has_searched {
             self.details(DELAYS)?;
         }
         if summary.expected > 0 && self.verbosity == Verbosity::Normal {
@@ -457,7 +453,10 @@ mod tests {
         },
         suite::discover::tests::test,
     };
-    use delay_formats::protocol::{ErrorKind, Event, Progress, Verdict};
+    use delay_formats::{
+        coverage::LimitKind,
+        protocol::{ErrorKind, Event, Progress, Verdict},
+    };
 
     fn text_of(show: impl FnOnce(&mut Terminal<&mut Vec<u8>>) -> io::Result<()>, verbosity: Verbosity) -> String {
         let mut written = Vec::new();
@@ -465,8 +464,8 @@ mod tests {
         anstream::adapter::strip_str(&String::from_utf8(written).unwrap()).to_string()
     }
 
-    fn pin(verdict: PinVerdict) -> Event {
-        Event::Pin(Pin { name: "ring__elects@0f".into(), verdict, path: "ex/delay-snapshots/a.snap.new".into() })
+    fn pin(state: PinState) -> Event {
+        Event::Pin(Pin { name: "ring__elects@0f".into(), state, path: "ex/delay-snapshots/a.snap.new".into() })
     }
 
     const REPORT: &str = "two leaders\n  1  a  sends Vote to b\n  2  b  receives Vote\ndelays 1, explorer rtc\n";
@@ -480,11 +479,11 @@ mod tests {
         let found = || finding("two leaders", REPORT);
         let printed = TestRun {
             output: format!("running 1 test\n{REPORT}thread panicked\n"),
-            ..run(vec![found(), pin(PinVerdict::Pending), finished(Verdict::Failed)], exit_101())
+            ..run(vec![found(), pin(PinState::Pending), finished(Verdict::Failed)], exit_101())
         };
         vec![
-            run(vec![note, warning, pin(PinVerdict::Passes), finished(Verdict::Passed)], End::Success),
-            run(vec![found(), pin(PinVerdict::Fails), finished(Verdict::ExpectedFailure)], End::Success),
+            run(vec![note, warning, pin(PinState::Passes), finished(Verdict::Passed)], End::Success),
+            run(vec![found(), pin(PinState::Fails), finished(Verdict::ExpectedFailure)], End::Success),
             printed,
             run(vec![finished(error)], exit_101()),
             run(vec![progress.clone()], End::Failure("signal: 6 (SIGABRT)".to_owned())),
@@ -522,9 +521,11 @@ mod tests {
         let tests = vec![test("ex", "a", false); 11];
         let show = |terminal: &mut Terminal<&mut Vec<u8>>| {
             terminal.starting(&tests, 0)?;
-            for remarks in ["", "\n  ops are merged", "\n  warning: no choice\n  3 cut\n  ops are merged"] {
+            let [merged, cut] = ["ops are merged", "3 cut"].map(|text| LimitKind::Remark.of(text));
+            for limits in [vec![], vec![merged.clone()], vec![LimitKind::Warning.of("no choice"), cut, merged]] {
                 let mut run = run(vec![finished(Verdict::Passed)], End::Success);
-                run.story.finished.as_mut().unwrap().summary = Some(format!("40 states{remarks}"));
+                run.story.finished.as_mut().unwrap().summary =
+                    Some(coverage::Summary { limits, .."40 states".to_owned().into() });
                 terminal.ended(&tests[0], &run)?;
             }
             terminal.running(&format!("bound 2, 9s left, {}", "長い".repeat(40)))?;
@@ -538,8 +539,9 @@ mod tests {
 
     #[test]
     fn a_long_pass_keeps_its_first_clause_and_its_remarks() {
-        let text = "9 schedules; a clause; another clause\n  a gap";
-        let line = |columns| text_of(|terminal| terminal.pass("PASS", text, columns), Verbosity::Normal);
+        let clauses = ["9 schedules", "a clause", "another clause"].map(str::to_owned).into();
+        let summary = coverage::Summary { clauses, limits: vec![LimitKind::Remark.of("a gap")], ..Default::default() };
+        let line = |columns| text_of(|terminal| terminal.pass("PASS", &summary, columns), Verbosity::Normal);
         assert_eq!(line(40), "PASS: 9 schedules; a clause [1]\n");
         assert_eq!(line(1), "PASS: 9 schedules [1]\n");
     }
@@ -560,7 +562,7 @@ mod tests {
                 ReplayOutcome::VerdictDiffers => "passes",
                 ReplayOutcome::Diverged => "diverged at step 2: b receives instead of a",
             };
-            let report = "  1  a  sends Vote to b\n".to_owned();
+            let report = "  1  a  sends Vote to b\n".into();
             let replayed = Replayed { outcome, recorded: "fails: two leaders".into(), seen: seen.into(), report };
             let run = run(vec![finished(Verdict::Failed)], exit_101());
             let test = test("ex::ring", "two_leaders", false);

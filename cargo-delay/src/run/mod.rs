@@ -19,7 +19,7 @@ use crate::{
         backstop::Excess,
         family::Family,
         interrupt::{Interrupt, Wish},
-        outcome::{End, Leave, Story, TestRun},
+        outcome::{End, Leave, Position, Story, TestRun},
         output::Output,
         watchdog::Watchdog,
     },
@@ -97,7 +97,7 @@ pub(crate) enum RunEvent {
     /// A test starts.
     Started(usize),
     /// A test got on.
-    Progress(usize, Progress),
+    Progress(usize, Position),
     /// A test has found a failure, and is minimising it.
     Failing(usize, Failing),
     /// A test has had a first look, and goes on later.
@@ -211,7 +211,7 @@ fn work(
         let Some(test) = plan.tests.get(index) else { return };
         tell(Ok(RunEvent::Started(index)));
         let overrides = Overrides {
-            beyond_bound: test.beyond_bound.map(str::to_owned),
+            beyond_bound: test.beyond_bound.map(str::to_owned).or_else(|| plan.overrides.beyond_bound.clone()),
             accepted_findings: test.accepted_findings.clone(),
             ..plan.overrides.clone()
         };
@@ -219,7 +219,10 @@ fn work(
         let files = Files::new(scratch, index);
         let on_news = |story: &mut Story, progress: Option<Progress>| {
             if let Some(progress) = progress {
-                tell(Ok(RunEvent::Progress(index, progress)));
+                tell(Ok(RunEvent::Progress(
+                    index,
+                    Position { progress, budget_ms: story.terms.as_ref().and_then(|(terms, _)| terms.budget_ms) },
+                )));
             }
             if let Some(failing) = story.failing.take() {
                 tell(Ok(RunEvent::Failing(index, failing)));
@@ -228,7 +231,7 @@ fn work(
         let cutoff = plan.cutoff.filter(|_| test.unchanged.is_none());
         match request
             .save(&files.request)
-            .map_err(Error::from)
+            .map_err(|error| Error::File { path: files.request.clone(), error })
             .and_then(|()| execute(test, &files, control, cutoff, &on_news))
         {
             Ok(run) => {
@@ -404,7 +407,7 @@ pub(crate) mod tests {
     use crate::{run::outcome::Status, suite::discover::tests::test};
     use std::{os::unix::fs::PermissionsExt as _, sync::Arc};
 
-    pub(crate) const STARTED: &str = r#"{"seq":0,"type":"started","version":8,"test":"t","file":"f","line":1}"#;
+    pub(crate) const STARTED: &str = r#"{"seq":0,"type":"started","version":9,"test":"t","file":"f","line":1}"#;
     pub(crate) const FINISHED: &str = r#"{"seq":1,"type":"finished","verdict":"passed","coverage":"all","executions":1,"steps":2,"states":3,"elapsed_ms":4}"#;
 
     /// A test whose process is the shell script `body`, in `directory`.
@@ -451,7 +454,7 @@ pub(crate) mod tests {
         assert_eq!(good.status(), Status::Passed);
         let place = directory.path().canonicalize().unwrap();
         let printed = format!(
-            "{{\"version\":8,\"command\":\"test\",\"overrides\":{{}}}}\n--exact good --nocapture\n{}\n",
+            "{{\"version\":9,\"command\":\"test\",\"overrides\":{{}}}}\n--exact good --nocapture\n{}\n",
             place.display()
         );
         assert_eq!(good.output, printed);

@@ -3,13 +3,12 @@
 //! Invariants: events are folded in their order and a gap is noticed; what is kept is bounded, whatever a test sends; a test
 //! counts as passed only if it said so itself and its process agrees.
 
-use delay_driver::statement::{CLAUSE_SEPARATOR, NO_CHOICE, SEQUENTIAL};
 use delay_formats::{
     memory::KILLED,
     numbers::grouped,
     protocol::{
-        Envelope, ErrorKind, Event, Failing, Finding, Finished, Pairs, Pin, Progress, Reach, Replayed, SetAside, Terms,
-        VERSION, Verdict, covered::Stop,
+        Envelope, ErrorKind, Event, Failing, Finding, Finished, Pairs, Pin, Progress, Reach, Replayed, SetAside,
+        Summary, Terms, VERSION, Verdict, covered::Stop,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -82,7 +81,7 @@ impl Story {
                 self.add(event)
             }
             Err(error) => {
-                self.broken = Some(error.to_string());
+                self.broken = Some(error);
                 None
             }
         }
@@ -146,6 +145,14 @@ impl Story {
             self.findings.insert(place, finding);
         }
     }
+}
+
+/// How far a running test is.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Position {
+    pub(crate) progress: Progress,
+    /// The time that the test has said its search may take.
+    pub(crate) budget_ms: Option<u64>,
 }
 
 /// A search's position in words.
@@ -230,17 +237,9 @@ impl Status {
 }
 
 impl TestRun {
-    /// Whether an unchanged test has passed in its first schedule, which offered no choice.
-    pub(crate) fn had_no_choice(&self) -> bool {
-        let is_once = |finished: &Finished| finished.covered.is_none() && finished.coverage.starts_with(NO_CHOICE);
-        self.status() == Status::Passed && self.story.finished.as_ref().is_some_and(is_once)
-    }
-
-    /// Whether an unchanged test has passed, and has never had two tasks or threads ready at once.
-    pub(crate) fn is_sequential(&self) -> bool {
-        let summary = self.story.finished.as_ref().and_then(|finished| finished.summary.as_ref());
-        self.status() == Status::Passed
-            && summary.is_some_and(|summary| summary.split(CLAUSE_SEPARATOR).any(|clause| clause == SEQUENTIAL))
+    /// The summary of the test, if the test has passed.
+    pub(crate) fn pass(&self) -> Option<&Summary> {
+        self.story.finished.as_ref()?.summary.as_ref().filter(|_| self.status() == Status::Passed)
     }
 
     /// What became of the test: its own verdict, unless its process contradicts.
@@ -418,10 +417,10 @@ pub(crate) mod tests {
             }
             story.broken.unwrap_or_default()
         };
-        let started = r#"{"seq":0,"type":"started","version":8,"test":"t","file":"f","line":1}"#;
+        let started = r#"{"seq":0,"type":"started","version":9,"test":"t","file":"f","line":1}"#;
         let warning = r#"{"seq":2,"type":"warning","text":"w"}"#;
         assert_eq!(broken(&[started, warning]), "event 1 of the test is missing: 2 came instead");
-        assert!(broken(&[started, "oops"]).starts_with("not an event of protocol version 8"));
+        assert!(broken(&[started, "oops"]).starts_with("not an event of protocol version 9"));
         assert!(broken(&[started, &started.replace(":0", ":1")]).starts_with("event 1 of the test is not what"));
         assert!(broken(&[&warning.replace(":2", ":0")]).starts_with("event 0 of the test is not what"));
     }
@@ -432,7 +431,7 @@ pub(crate) mod tests {
             vec![finding("two leaders", "9 events"), finding("lost", "5 events"), finding("two leaders", "3 events")];
         events.extend((0..1_000).map(|_| Event::Warning { text: "w".to_owned() }));
         let story = run(events, End::Success).story;
-        let reports: Vec<_> = story.findings.iter().map(|finding| finding.report.as_str()).collect();
+        let reports: Vec<_> = story.findings.iter().map(|finding| finding.report.texts().concat()).collect();
         assert_eq!(reports, ["3 events", "5 events"]);
         assert_eq!(story.warnings.len(), KEPT_MAX);
     }
@@ -449,7 +448,8 @@ pub(crate) mod tests {
             saved("vote 2 is lost", "8 events", "t.trace"),
         ];
         let story = run(events, End::Success).story;
-        let told: Vec<_> = story.findings.iter().map(|found| (found.title.as_str(), found.report.as_str())).collect();
-        assert_eq!(told, [("vote 2 is lost", "8 events")]);
+        let told: Vec<_> =
+            story.findings.iter().map(|found| (found.title.as_str(), found.report.texts().concat())).collect();
+        assert_eq!(told, [("vote 2 is lost", "8 events")].map(|(title, report)| (title, report.to_owned())));
     }
 }

@@ -11,6 +11,7 @@ use crate::{
     },
 };
 use delay_driver::risk::{Risk, Search};
+use delay_formats::settings::Algorithm;
 use delay_sim::wire::{Explorer, Fault, Settings, Switch};
 use std::time::Duration;
 
@@ -152,7 +153,7 @@ impl UnchangedArgs {
     /// Refuses the options of delay tests in a run with only unchanged tests, which would ignore them.
     pub(crate) fn refuse_exhaustive_options(TestArgs { search, runner, .. }: &TestArgs) -> Result<(), Error> {
         let options = [
-            ("--mode", search.mode.as_ref().is_some_and(|mode| mode != "ss")),
+            ("--mode", search.mode.is_some_and(|mode| mode != Algorithm::Ss)),
             ("--explorer rtc-recv", search.explorer.as_ref().is_some_and(|name| name.parse::<Explorer>().is_err())),
             ("--reduction", search.reduction.is_some()),
             ("--max-states", search.max_states.is_some()),

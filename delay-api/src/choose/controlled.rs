@@ -5,7 +5,7 @@ use delay_core::{
     live::{context, leaf::Leaf},
     world::op::{Op, Outcomes, Turn},
 };
-use delay_formats::site::Site;
+use delay_formats::{event::Action, site::Site};
 use std::task::{self, Poll};
 
 #[derive(Debug)]
@@ -20,14 +20,14 @@ impl Asking {
         Self { outcomes: Outcomes::new(count, is_fair), leaf: Leaf::new(execution, site) }
     }
 
-    pub(super) fn poll(&mut self, cx: &task::Context<'_>, words: impl Fn(u32) -> String) -> Poll<u32> {
+    pub(super) fn poll(&mut self, cx: &task::Context<'_>, action: impl Fn(u32) -> Action) -> Poll<u32> {
         let (outcomes, site) = (self.outcomes, self.leaf.site());
         self.leaf.poll_with(
             cx,
             || Op::Turn(Turn::Choose(outcomes)),
             |context, seen| {
                 let outcome = seen.number() as u32;
-                context.record(site, |_| words(outcome));
+                context.record(site, |_| action(outcome));
                 outcome
             },
         )

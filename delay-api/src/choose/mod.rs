@@ -11,7 +11,11 @@ use super::{
     random::entropy,
 };
 use controlled::Asking;
-use delay_formats::{limits, site::Site};
+use delay_formats::{
+    event::{Action, Verb},
+    limits,
+    site::Site,
+};
 use std::{
     future::Future,
     pin::Pin,
@@ -106,7 +110,7 @@ pub struct Choose {
 }
 
 impl Choose {
-    fn poll_outcome(&mut self, cx: &task::Context<'_>, words: impl Fn(u32) -> String) -> Poll<u32> {
+    fn poll_outcome(&mut self, cx: &task::Context<'_>, words: impl Fn(u32) -> Action) -> Poll<u32> {
         match &mut self.inner {
             Side::Controlled(asking) => asking.poll(cx, words),
             Side::Tokio(()) => Poll::Ready(random_below(self.outcomes)),
@@ -119,7 +123,8 @@ impl Future for Choose {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<usize> {
         let outcomes = self.outcomes;
-        self.poll_outcome(cx, |outcome| format!("chooses {outcome} of {outcomes}")).map(|outcome| outcome as usize)
+        self.poll_outcome(cx, |outcome| Verb::Chooses.with(outcome.to_string()).on(outcomes.to_string()))
+            .map(|outcome| outcome as usize)
     }
 }
 
@@ -132,7 +137,7 @@ impl Future for Flip {
     type Output = bool;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<bool> {
-        self.0.poll_outcome(cx, |outcome| format!("flips {}", outcome == 1)).map(|outcome| outcome == 1)
+        self.0.poll_outcome(cx, |outcome| Verb::Flips.with((outcome == 1).to_string())).map(|outcome| outcome == 1)
     }
 }
 

@@ -24,6 +24,7 @@ use delay_core::{
     world::op::{MailboxOp, Op, Reception, Turn},
 };
 use delay_formats::{
+    event::Verb,
     hash::{Fingerprint, IdMap},
     settings::{fault::BudgetId, splits::Class},
     site::Site,
@@ -304,7 +305,7 @@ impl Watching {
         if self.news.is_none() {
             task::ready!(self.leaf.poll_with(cx, || Op::Mailbox(signal, MailboxOp::Closed), |_, _| ()));
         }
-        let seen = |context: &mut Context, _| context.record(site, |_| format!("sees its connection to {peer} break"));
+        let seen = |context: &mut Context, _| context.record(site, |_| Verb::SeesConnectionBreak.on(peer.to_string()));
         self.news.get_or_insert_with(|| Leaf::new(self.execution, site)).poll_with(cx, || Op::Turn(Turn::Yield), seen)
     }
 }

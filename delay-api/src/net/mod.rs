@@ -31,7 +31,7 @@ pub use delay_formats::settings::{
 };
 use delay_formats::{hash::IdMap, site::Site};
 pub use link::{Builder, Link};
-use outlet::{Deployed, Inlet, Posting};
+use outlet::{Deployed, Inlet, Outlet, Posting};
 use recorded::{Arriving, received};
 use std::{
     fmt,
@@ -99,16 +99,16 @@ impl<M> fmt::Display for SendError<M> {
 impl<M> std::error::Error for SendError<M> {}
 
 /// What leads to a name: where messages for it go, and its receiving end until the endpoint is bound.
-struct Route<S, R> {
-    to: S,
-    unbound: Option<R>,
+struct Route<M> {
+    to: Outlet<M>,
+    unbound: Option<Inlet<M>>,
     /// What becomes of messages until then: they are kept before the first time, later that is up to the node that crashed.
     mail: Mail,
     /// Only in a deployed network; created on first use.
     connection: Option<connection::Connection>,
 }
 
-type Routes<S, R> = Mutex<IdMap<usize, Route<S, R>>>;
+type Routes<M> = IdMap<usize, Route<M>>;
 
 struct Inner<M> {
     delivery: Delivery,
@@ -205,18 +205,8 @@ impl<M> Network<M> {
     }
 }
 
-fn routes_of<S, R>(routes: &Routes<S, R>) -> MutexGuard<'_, IdMap<usize, Route<S, R>>> {
+fn routes_of<M>(routes: &Mutex<Routes<M>>) -> MutexGuard<'_, Routes<M>> {
     routes.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Where messages for an address go.
-#[track_caller]
-fn route_to<S: Clone, R>(routes: &Routes<S, R>, to: Address) -> S {
-    let known = routes_of(routes).get(&to.key()).map(|route| route.to.clone());
-    match known {
-        Some(route) => route,
-        None => unknown(to),
-    }
 }
 
 #[track_caller]

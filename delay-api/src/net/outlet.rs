@@ -4,12 +4,12 @@
 
 #[cfg(feature = "tcp")]
 use super::cluster::{Hosting, Lane, Put};
-use super::{Address, Envelope, Mail, Route, Routes, SendError, Unsent, connection::Connection, route_to, routes_of};
+use super::{Address, Envelope, Mail, Route, Routes, SendError, Unsent, connection::Connection, routes_of};
 use crate::record::{self, Travel, Wording};
 #[cfg(feature = "tcp")]
 use std::{future::Future, pin::Pin, sync::Arc};
 use std::{
-    sync::OnceLock,
+    sync::{Mutex, OnceLock},
     task::{self, Poll},
 };
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
@@ -55,7 +55,7 @@ impl<M> Clone for Outlet<M> {
 
 /// The names of a network that is not under test, and where they lead.
 pub(super) struct Deployed<M> {
-    pub(super) routes: Routes<Outlet<M>, Inlet<M>>,
+    pub(super) routes: Mutex<Routes<M>>,
     /// How its messages are recorded, once that was asked for.
     pub(super) wording: OnceLock<Wording<M>>,
     /// What this process is in a cluster. Then every name was made at the beginning.
@@ -66,7 +66,7 @@ pub(super) struct Deployed<M> {
 impl<M> Default for Deployed<M> {
     fn default() -> Self {
         Self {
-            routes: Routes::default(),
+            routes: Mutex::default(),
             wording: OnceLock::new(),
             #[cfg(feature = "tcp")]
             hosting: None,
@@ -146,8 +146,10 @@ pub(super) struct Posting<M> {
 impl<M> Posting<M> {
     #[track_caller]
     pub(super) fn to(deployed: &Deployed<M>, to: Address, envelope: Envelope<M>) -> Self {
+        let known = routes_of(&deployed.routes).get(&to.key()).map(|route| route.to.clone());
+        let Some(outlet) = known else { super::unknown(to) };
         Self {
-            outlet: route_to(&deployed.routes, to),
+            outlet,
             to,
             wording: deployed.wording.get().copied(),
             envelope: Some(envelope),

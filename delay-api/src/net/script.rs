@@ -27,7 +27,12 @@ use delay_core::{
     },
     world::op::{Answer, Blueprint, Op, OwnOp, SemaphoreOp},
 };
-use delay_formats::{hash::Fingerprint, settings::splits::Class, site::Site};
+use delay_formats::{
+    event::{Action, Verb},
+    hash::Fingerprint,
+    settings::splits::Class,
+    site::Site,
+};
 use std::{future::poll_fn, sync::Arc};
 use sync_wrapper::SyncWrapper;
 
@@ -152,12 +157,12 @@ impl<M> Matched<M> {
         if let Some(courier) = &script.courier {
             // The courier's mailbox is unbounded and never closed.
             let _ = courier.send_now(held, site);
-            record_fault("holds back", text, to, script.site);
+            record_fault(Verb::HoldsBack, text, to, script.site);
         } else {
             if let Some(text) = &text {
-                context::with(|context| context.record(site, |_| format!("sends {text} in vain to {to}")));
+                context::with(|context| context.record(site, |_| Verb::SendsInVain.with(text).on(to.to_string())));
             }
-            record_fault("loses", text, to, script.site);
+            record_fault(Verb::Loses, text, to, script.site);
         }
         true
     }
@@ -177,7 +182,7 @@ impl<M> Courier<M> {
         let mut leaf = Leaf::new(inbox.execution, site);
         let Some(mut held) = poll_fn(|cx| inbox.poll_receive(&mut leaf, cx)).await else { return };
         condition.await;
-        record_fault("releases", recorded_text(letter, &held), held.to, site);
+        record_fault(Verb::ReleasesMessage, recorded_text(letter, &held), held.to, site);
         let mut leaf = Leaf::new(inbox.execution, site);
         // If the endpoint is gone, the sender can no longer be told.
         let _ = poll_fn(|cx| held.mailbox.poll_send(&mut leaf, &mut held.parcel, cx)).await;
@@ -205,9 +210,9 @@ fn recorded_text<M>(letter: Letter<M>, held: &Held<M>) -> Option<String> {
 }
 
 /// Records what a script does as a fault, so that no report folds it away.
-fn record_fault(verb: &str, message: Option<String>, to: Address, site: Site) {
+fn record_fault(verb: Verb, message: Option<String>, to: Address, site: Site) {
     if let Some(message) = message {
-        let text = format!("{verb} {message} to {to}, as scripted");
-        context::with(|context| context.record_text(Process::FAULTS, site, text));
+        let action = Action { is_scripted: true, ..verb.with(message).on(to.to_string()) };
+        context::with(|context| context.record_as(Process::FAULTS, site, action));
     }
 }

@@ -12,6 +12,7 @@ use delay_core::{
     world::op::{LinkOp, NodeOp, Op, OwnOp},
 };
 use delay_formats::{
+    event::Verb,
     settings::{
         fault::{BudgetId, Faults, Mail},
         splits::Class,
@@ -83,7 +84,7 @@ impl Controlled {
             context.labels.name_process(root, Some(name), site);
             context.cluster.nodes.push((root, init));
             context.tasks.spawned.push((root, task));
-            context.record(site, |context| format!("starts node {}", context.labels.process(&context.world, root)));
+            context.record(site, |context| Verb::StartsNode.on(context.labels.process(&context.world, root)));
             (root, context.execution)
         });
         let Some((root, execution)) = started else { crate::bug!("started without an execution") };
@@ -149,8 +150,8 @@ impl Changing {
         let record = |context: &mut Context, _| {
             // It is recorded as a fault, like the script of a `Link`, so that no report folds it away.
             if let (NodeOp::Link(op), Some(_)) = (op, &context.recorder) {
-                let text = context.labels.link_change(&context.world, root, op);
-                context.record_text(Process::FAULTS, site, format!("{text}, as scripted"));
+                let action = context.labels.link_change(&context.world, root, op);
+                context.record_as(Process::FAULTS, site, action);
             }
         };
         self.leaf.poll_with(cx, || Op::Node(root, op), record)
@@ -169,9 +170,7 @@ impl Downing {
             cx,
             || Op::Node(root, NodeOp::Down),
             |context, _| {
-                context.record(site, |context| {
-                    format!("sees that {} is down", context.labels.process(&context.world, root))
-                });
+                context.record(site, |context| Verb::SeesNodeDown.on(context.labels.process(&context.world, root)));
             },
         )
     }

@@ -1,7 +1,7 @@
 //! No choice is under test.
 
 use crate::backend::{self, Absent};
-use delay_formats::site::Site;
+use delay_formats::{event::Action, site::Site};
 use std::task::{self, Poll};
 
 #[derive(Debug)]
@@ -12,7 +12,7 @@ impl Asking {
         backend::misplaced()
     }
 
-    pub(super) fn poll(&self, _cx: &task::Context<'_>, _words: impl Fn(u32) -> String) -> Poll<u32> {
+    pub(super) fn poll(&self, _cx: &task::Context<'_>, _words: impl Fn(u32) -> Action) -> Poll<u32> {
         self.0.never()
     }
 }

@@ -16,9 +16,13 @@ use delay_core::{
         rules::shared::GateState,
     },
 };
-use delay_formats::{hash::Fingerprint, settings::splits::Class, site::Site};
+use delay_formats::{
+    event::{Action, Verb},
+    hash::Fingerprint,
+    settings::splits::Class,
+    site::Site,
+};
 use std::{
-    fmt::Display,
     sync::{Mutex, MutexGuard, OnceLock, PoisonError},
     thread,
     time::Duration,
@@ -149,13 +153,14 @@ impl Visit {
         self.set_version(|version| version.and(mark));
     }
 
-    pub(super) fn record(&self, what: impl Display) {
+    pub(super) fn record(&self, verb: Verb) {
+        self.record_with(|| verb.into());
+    }
+
+    /// Records an action with values, which are formatted only if the execution is being recorded.
+    pub(super) fn record_with(&self, action: impl FnOnce() -> Action) {
         if self.op.is_some() {
-            within(|context| {
-                context.record(self.site, |context| {
-                    format!("{what} {}", context.labels.object(&context.world, self.object))
-                });
-            });
+            within(|context| context.record(self.site, |it| action().on(it.labels.object(&it.world, self.object))));
         }
     }
 
@@ -178,7 +183,7 @@ impl Visit {
                 );
                 return None;
             }
-            self.record("waits for");
+            self.record(Verb::Waits);
             let op = GateOp::Until(until).on(self.object);
             let ops: Vec<Op> = [op].into_iter().chain(timeout.map(block::timer)).collect();
             is_late = matches!(block::on(&ops, self.site), Some(Op::Clock(_)));

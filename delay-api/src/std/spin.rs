@@ -14,6 +14,7 @@ use delay_core::{
     world::op::{Hint, Op, OwnOp, Turn},
 };
 use delay_formats::{
+    event::Verb,
     hash::Fingerprint,
     limits::SPINS_MAX,
     settings::splits::{Class, Origin},
@@ -111,7 +112,7 @@ fn end_round(context: &mut Context, site: Site) -> Vec<Op> {
         context.forget_reads();
     } else if spin.rounds == SPINS_MAX {
         threads.spins.alone = None;
-        context.record(site, |_| "spins".to_owned());
+        context.record(site, |_| Verb::Spins);
         return context.seat_spinner(true);
     } else if spin.rounds == 1 && !world.apply(Op::Hint(Hint::Splits(key)), site).is_true() {
         threads.spins.alone = Some(key);

@@ -15,7 +15,12 @@ use delay_core::{
     },
     world::op::{Answer, Op, Store, StoreOp},
 };
-use delay_formats::{hash::Domain, settings::Keeps, site::Site};
+use delay_formats::{
+    event::{Action, Verb},
+    hash::Domain,
+    settings::Keeps,
+    site::Site,
+};
 use std::{
     sync::{Arc, Mutex},
     task::{self, Poll},
@@ -111,10 +116,9 @@ impl<T: Stored> Asking<T> {
         // The user's `Clone` stands for reading the disk, which is one op.
         let values = point::joined(|| handle.values_of(&held));
         if recording {
-            let text = handle.words(access, value.as_ref(), &values);
+            let action = handle.action(access, value.as_ref(), &values);
             backend::within_if(handle.execution, |context| {
-                let text = format!("{text} {}", context.labels.store(store));
-                context.record_text(context.world.actor(), site, text);
+                context.record(site, |it| action.on(it.labels.store(store)))
             });
         }
         if let (Answer::Sent(message), Some(value)) = (seen, value.take()) {
@@ -155,14 +159,14 @@ impl<T: Stored> Controlled<T> {
         text_for(Purpose::Trace, || text::like_debug(value).unwrap_or_else(|| self.payload.text(value)))
     }
 
-    fn words(&self, access: StoreOp, value: Option<&T>, held: &[T]) -> String {
+    fn action(&self, access: StoreOp, value: Option<&T>, held: &[T]) -> Action {
         match (access, value) {
-            (StoreOp::Write(_), Some(value)) => format!("writes {} to", self.text(value)),
-            (StoreOp::Write(_), None) => "writes to".to_owned(),
-            (StoreOp::Sync, _) => "syncs".to_owned(),
+            (StoreOp::Write(_), Some(value)) => Verb::WritesValue.with(self.text(value)),
+            (StoreOp::Write(_), None) => Verb::WritesUnseen.into(),
+            (StoreOp::Sync, _) => Verb::Syncs.into(),
             (StoreOp::Read, _) => {
                 let held: Vec<String> = held.iter().map(|value| self.text(value)).collect();
-                format!("reads [{}] from", held.join(", "))
+                Verb::ReadsStore.with(format!("[{}]", held.join(", ")))
             }
         }
     }

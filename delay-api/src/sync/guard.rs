@@ -12,7 +12,7 @@ use delay_core::{
     live::point,
     world::op::{Blueprint, Change, Op},
 };
-use delay_formats::{hash::Fingerprint, settings::splits::Class};
+use delay_formats::{hash::Fingerprint, settings::splits::Class, site::Site};
 use std::ops::{Deref, DerefMut};
 use tokio::sync::TryLockError;
 
@@ -38,6 +38,14 @@ impl<T> Control<T> {
     pub(super) fn reach(&self) {
         if let Side::Controlled(permits) = &self.side {
             permits.reach();
+        }
+    }
+
+    #[track_caller]
+    pub(super) fn try_hold(&self, count: u32, site: Site) -> Result<Grant, TryLockError> {
+        match &self.side {
+            Side::Controlled(permits) => permits.try_acquire(count, site).map(Some).map_err(|_| refused()),
+            Side::Tokio(()) => Ok(None),
         }
     }
 
@@ -289,7 +297,7 @@ pub(super) fn granted<G>(guard: Result<G, TryLockError>) -> G {
 }
 
 /// Tokio's own refusal, which nobody else can make.
-pub(super) fn refused() -> TryLockError {
+fn refused() -> TryLockError {
     let lock = tokio::sync::Mutex::new(());
     let _held = lock.try_lock();
     match lock.try_lock() {

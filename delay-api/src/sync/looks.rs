@@ -1,8 +1,9 @@
-//! What a look at a channel or a lock has found, in the words of a report. The object's name follows.
+//! What a look at a channel or a lock has found, as the event of a report.
 
 use delay_core::world::op::{BroadcastOp, MailboxOp, SemaphoreOp, SendersOp, WatchOp};
+use delay_formats::event::{Action, Verb};
 
-pub(super) fn mailbox(look: MailboxOp, found: u64) -> String {
+pub(super) fn mailbox(look: MailboxOp, found: u64) -> Action {
     match look {
         MailboxOp::Room => number("capacity", found),
         MailboxOp::Len => number("len", found),
@@ -13,11 +14,11 @@ pub(super) fn mailbox(look: MailboxOp, found: u64) -> String {
     }
 }
 
-pub(super) fn semaphore(look: SemaphoreOp, found: u64) -> String {
+pub(super) fn semaphore(look: SemaphoreOp, found: u64) -> Action {
     if look == SemaphoreOp::Free { number("permits", found) } else { flag("is_closed", found) }
 }
 
-pub(super) fn watch(look: WatchOp, found: u64) -> String {
+pub(super) fn watch(look: WatchOp, found: u64) -> Action {
     match look {
         WatchOp::Receivers => number("receivers", found),
         WatchOp::Senders(SendersOp::Count) => number("senders", found),
@@ -27,7 +28,7 @@ pub(super) fn watch(look: WatchOp, found: u64) -> String {
     }
 }
 
-pub(super) fn broadcast(look: BroadcastOp, found: u64) -> String {
+pub(super) fn broadcast(look: BroadcastOp, found: u64) -> Action {
     match look {
         BroadcastOp::Receivers => number("receivers", found),
         BroadcastOp::Senders(SendersOp::Count) => number("senders", found),
@@ -36,10 +37,10 @@ pub(super) fn broadcast(look: BroadcastOp, found: u64) -> String {
     }
 }
 
-fn number(what: &str, found: u64) -> String {
-    format!("finds {what} = {found} in")
+fn number(what: &str, found: u64) -> Action {
+    Verb::Finds.with(format!("{what} = {found}"))
 }
 
-fn flag(what: &str, found: u64) -> String {
-    format!("finds {what} = {} in", found != 0)
+fn flag(what: &str, found: u64) -> Action {
+    Verb::Finds.with(format!("{what} = {}", found != 0))
 }

@@ -21,6 +21,7 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Corner,
+    event::{Action, Verb},
     settings::{
         Delivery,
         splits::{Class, Key, Origin},
@@ -78,7 +79,7 @@ impl<T, V: View<T>> Core<T, V> {
             copies: kind.is_networked && view.copies(),
             view,
             values: Owned::new(context, Values::new()),
-            weak_senders: Weak::new(),
+            weak_senders: Weak::default(),
             halves: (!kind.is_networked && !kind.one_message).then(|| Class::Halves.at(place)),
         })
     }
@@ -159,15 +160,15 @@ impl<T, V: View<T>> Core<T, V> {
             (_, None) => crate::bug!("a send without a value"),
         };
         if let Answer::Sent(message) = seen {
-            self.record_departure(recording, site, message, &value, "to");
+            self.record_departure(recording, site, message, &value, Verb::Sends);
             backend::within(self.execution, |context| self.put(context, message, value));
             return sent(leaf);
         }
         if let Answer::Lost(message) = seen {
-            self.record_departure(recording, site, message, &value, "in vain to");
+            self.record_departure(recording, site, message, &value, Verb::SendsInVain);
             return Poll::Ready(Ok(()));
         }
-        self.record(recording, site, || format!("cannot send {} to closed", self.view.text(&value)));
+        self.record(recording, site, || Verb::CannotSendToClosed.with(self.view.text(&value)));
         Poll::Ready(Err(value))
     }
 
@@ -201,7 +202,7 @@ impl<T, V: View<T>> Core<T, V> {
     /// What was received, after it was copied, or written down.
     fn shown(&self, taken: Option<(Message, T, bool)>, recording: bool, site: Site) -> Option<T> {
         let Some((message, value, again)) = taken else {
-            self.record(recording, site, || "sees the end of".to_owned());
+            self.record(recording, site, || Verb::SeesEnd.into());
             return None;
         };
         let value = self.received(message, value, again);
@@ -214,10 +215,10 @@ impl<T, V: View<T>> Core<T, V> {
         let (to, site) = (self.object, leaf.site());
         let (seen, recording) = task::ready!(leaf.poll_with(cx, || Op::Mailbox(to, MailboxOp::Reserve), told));
         if seen == Answer::Closed {
-            self.record(recording, site, || "gets no permit of closed".to_owned());
+            self.record(recording, site, || Verb::GetsNoPermitOfClosed.into());
             return Poll::Ready(Err(()));
         }
-        self.record(recording, site, || "gets a permit of".to_owned());
+        self.record(recording, site, || Verb::GetsPermit.into());
         Poll::Ready(Ok(()))
     }
 
@@ -225,7 +226,7 @@ impl<T, V: View<T>> Core<T, V> {
     pub(crate) fn poll_closed(&self, leaf: &mut Leaf, cx: &task::Context<'_>) -> Poll<()> {
         let (of, site) = (self.object, leaf.site());
         let (_, recording) = task::ready!(leaf.poll_with(cx, || Op::Mailbox(of, MailboxOp::Closed), told));
-        self.record(recording, site, || "sees closed".to_owned());
+        self.record(recording, site, || Verb::SeesClosed.into());
         Poll::Ready(())
     }
 
@@ -249,7 +250,7 @@ impl<T, V: View<T>> Core<T, V> {
             self.put_recorded(site, message, value);
             return Ok(());
         }
-        self.record(recording, site, || format!("cannot send {} to", self.view.text(&value)));
+        self.record(recording, site, || Verb::CannotSend.with(self.view.text(&value)));
         Err((value, sent))
     }
 
@@ -259,8 +260,8 @@ impl<T, V: View<T>> Core<T, V> {
         let _op = point::op(Class::Look);
         let (reserved, recording) = self.now(|context| context.apply(Op::Mailbox(self.object, MailboxOp::TryReserve)));
         let reserved = if let Answer::Value(_) = reserved { Ok(()) } else { Err(reserved) };
-        let what = if reserved.is_ok() { "gets a permit of" } else { "gets no permit of" };
-        self.record(recording, site, || what.to_owned());
+        let verb = if reserved.is_ok() { Verb::GetsPermit } else { Verb::GetsNoPermit };
+        self.record(recording, site, || verb.into());
         reserved
     }
 
@@ -292,7 +293,7 @@ impl<T, V: View<T>> Core<T, V> {
     #[cold]
     fn put_recorded(&self, site: Site, message: Message, value: T) {
         backend::within(self.execution, |context| context.labels.mention_message(message));
-        self.record_text(site, &format!("sends {} to", self.view.text(&value)));
+        self.record_action(site, Verb::Sends.with(self.view.text(&value)));
         backend::within(self.execution, |context| self.put(context, message, value));
     }
 
@@ -314,7 +315,7 @@ impl<T, V: View<T>> Core<T, V> {
             self.record_arrival(recording, site, message, &value);
             return Ok(value);
         }
-        self.record(recording, site, || "finds nothing in".to_owned());
+        self.record(recording, site, || Verb::FindsNothing.into());
         Err(received)
     }
 
@@ -327,19 +328,19 @@ impl<T, V: View<T>> Core<T, V> {
 
     /// Writes down what an op did, outside any borrow: showing a value is the user's code.
     #[inline]
-    fn record(&self, recording: bool, site: Site, what: impl FnOnce() -> String) {
+    fn record(&self, recording: bool, site: Site, action: impl FnOnce() -> Action) {
         if recording {
-            self.record_text(site, &what());
+            self.record_action(site, action());
         }
     }
 
     /// What the network may still do to a message is told without its value.
     #[inline]
-    fn record_departure(&self, recording: bool, site: Site, message: Message, value: &T, whither: &str) {
+    fn record_departure(&self, recording: bool, site: Site, message: Message, value: &T, verb: Verb) {
         if recording {
             let text = self.view.text(value);
             backend::within_if(self.execution, |context| context.labels.name_message(message, text.clone()));
-            self.record_text(site, &format!("sends {text} {whither}"));
+            self.record_action(site, verb.with(text));
             backend::within_if(self.execution, Context::record_environment);
         }
     }
@@ -350,29 +351,26 @@ impl<T, V: View<T>> Core<T, V> {
             let text = self.view.text(value);
             backend::within_if(self.execution, |context| context.labels.mention_message(message));
             match self.view.source(value) {
-                Some(source) => self.record_receipt(site, &format!("receives {text} from {source}")),
-                None => self.record_text(site, &format!("receives {text} from")),
+                Some(source) => self.record_receipt(site, text, source),
+                None => self.record_action(site, Verb::Receives.with(text)),
             }
         }
     }
 
     /// Names the mailbox only if it is not called like the process that receives from it.
     #[cold]
-    fn record_receipt(&self, site: Site, what: &str) {
+    fn record_receipt(&self, site: Site, value: String, source: &str) {
         backend::within_if(self.execution, |context| {
-            let label = context.labels.object(&context.world, self.object);
-            let process = context.labels.process(&context.world, context.world.actor());
-            let text = if label == process { what.to_owned() } else { format!("{what} on {label}") };
-            context.record_text(context.world.actor(), site, text);
+            context.record(site, |Context { labels, world, .. }| match labels.object(world, self.object) {
+                mailbox if mailbox == labels.process(world, world.actor()) => Verb::Receives.with(value).on(source),
+                mailbox => Verb::ReceivesOn.with(value).with_peer(source).on(mailbox),
+            });
         });
     }
 
     #[cold]
-    fn record_text(&self, site: Site, what: &str) {
-        backend::within_if(self.execution, |context| {
-            let label = context.labels.object(&context.world, self.object);
-            context.record_text(context.world.actor(), site, format!("{what} {label}"));
-        });
+    fn record_action(&self, site: Site, action: Action) {
+        backend::within_if(self.execution, |context| context.record_on(site, self.object, action));
     }
 }
 

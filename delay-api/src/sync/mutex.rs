@@ -5,12 +5,7 @@
 //!
 //! Not there: `const_new`, values without a size, and the way from a guard back to its lock.
 
-use super::{
-    guard::{
-        Access, Control, Grant, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, refused, shared,
-    },
-    permits::Held,
-};
+use super::guard::{Access, Control, Grant, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, shared};
 use crate::{
     backend::{self, Side},
     payload::Payload,
@@ -117,16 +112,8 @@ impl<T> Mutex<T> {
     /// If it is locked, or handed to somebody who waits.
     #[track_caller]
     pub fn try_lock(&self) -> Result<MutexGuard<'_, T>, TryLockError> {
-        let held = self.try_hold(Site::caller())?;
+        let held = self.control.try_hold(1, Site::caller())?;
         Ok(self.guard(self.value.try_lock()?, held))
-    }
-
-    #[track_caller]
-    fn try_hold(&self, site: Site) -> Result<Option<Held>, TryLockError> {
-        match &self.control.side {
-            Side::Controlled(permits) => permits.try_acquire(1, site).map(Some).map_err(|_| refused()),
-            Side::Tokio(()) => Ok(None),
-        }
     }
 
     /// As [`Mutex::lock`], for a guard that keeps the mutex.
@@ -152,7 +139,7 @@ impl<T> Mutex<T> {
     /// If it is locked, or handed to somebody who waits.
     #[track_caller]
     pub fn try_lock_owned(self: Arc<Self>) -> Result<OwnedMutexGuard<T>, TryLockError> {
-        let held = self.try_hold(Site::caller())?;
+        let held = self.control.try_hold(1, Site::caller())?;
         let guard = Arc::clone(&self.value).try_lock_owned()?;
         Ok(OwnedMutexGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Write) })
     }

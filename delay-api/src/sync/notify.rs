@@ -9,7 +9,7 @@ use delay_core::{
     live::{leaf::Leaf, point},
     world::op::{Blueprint, End, NotifyOp, Op, Ticket},
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, settings::splits::Class, site::Site};
 use std::{
     fmt,
     pin::Pin,
@@ -82,7 +82,7 @@ impl Notify {
             Side::Controlled(control) => {
                 let _op = point::op(Class::Signal);
                 backend::within(control.execution, |context| context.apply(op.on(control.object)));
-                backend::note(control.object, || "notifies".to_owned());
+                backend::note(control.object, || Verb::Notifies.into());
             }
             Side::Tokio(notify) => theirs(notify),
         }
@@ -167,9 +167,7 @@ impl Listening {
                 let op = || NotifyOp::Notified.on((object, ticket));
                 task::ready!(leaf.poll_with(cx, op, |context, _| {
                     context.apply(NotifyOp::Heard.on((object, ticket)));
-                    context.record(site, |context| {
-                        format!("is notified by {}", context.labels.object(&context.world, object))
-                    });
+                    context.record_on(site, object, Verb::IsNotified);
                 }));
                 *over = true;
                 Poll::Ready(())

@@ -8,7 +8,7 @@ use delay_core::{
     live::{context::Context, leaf::Leaf, point},
     world::op::{Answer, Change, SemaphoreOp},
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, settings::splits::Class, site::Site};
 use std::future::poll_fn;
 use tokio::sync::TryAcquireError;
 
@@ -42,7 +42,7 @@ impl Permits {
         poll_fn(|cx| {
             leaf.poll_with(cx, op, |context, seen| {
                 let closed = seen == Answer::Closed;
-                self.record(context, site, if closed { "sees closed" } else { "acquires" }, count.into());
+                self.record(context, site, if closed { Verb::SeesClosed } else { Verb::Acquires }, count.into());
                 (!closed).then(|| self.held(context.world.actor(), count.into(), site))
             })
         })
@@ -59,7 +59,7 @@ impl Permits {
                 Answer::Empty => Err(TryAcquireError::NoPermits),
                 _ => Ok(()),
             };
-            self.record(context, site, if taken.is_ok() { "acquires" } else { "cannot acquire" }, count.into());
+            self.record(context, site, if taken.is_ok() { Verb::Acquires } else { Verb::CannotAcquire }, count.into());
             taken.map(|()| self.held(context.world.actor(), count.into(), site))
         })
     }
@@ -69,14 +69,14 @@ impl Permits {
     }
 
     /// Only reports say how a lock is held: traces keep their words.
-    fn record(self, context: &mut Context, site: Site, what: &str, count: u64) {
+    fn record(self, context: &mut Context, site: Site, verb: Verb, count: u64) {
         context.record(site, |context| {
             let how = match count {
                 _ if self.word != "rwlock" || !context.labels.is_narrated() => "",
                 1 => " for reading",
                 _ => " for writing",
             };
-            format!("{what} {}{how}", context.labels.object(&context.world, self.object))
+            verb.on(context.labels.object(&context.world, self.object)).with_remark(how)
         });
     }
 
@@ -130,7 +130,7 @@ impl Held {
             backend::within_if(execution, |context| {
                 context.apply(SemaphoreOp::Release(self.holder, count, change).on(object));
                 if count > 0 && context.labels.is_narrated() && self.of.word != "semaphore" {
-                    self.of.record(context, self.site, "releases", count);
+                    self.of.record(context, self.site, Verb::Releases, count);
                 }
             });
         }

@@ -5,10 +5,7 @@
 //!
 //! Not there: `const_new`, values without a size, and the way from a guard back to its lock.
 
-use super::{
-    guard::{Access, Control, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, refused, shared},
-    permits::Held,
-};
+use super::guard::{Access, Control, Guarded, granted, guard_maps, guard_type, guard_writes, lock_type, shared};
 use crate::{
     backend::{self, Side},
     payload::Payload,
@@ -178,14 +175,6 @@ impl<T> RwLock<T> {
         Self { control, most, value: shared(theirs::RwLock::with_max_readers(value, most), theirs::RwLock::get_mut) }
     }
 
-    #[track_caller]
-    fn try_hold(&self, permits: u32, site: Site) -> Result<Option<Held>, TryLockError> {
-        match &self.control.side {
-            Side::Controlled(of) => of.try_acquire(permits, site).map(Some).map_err(|_| refused()),
-            Side::Tokio(()) => Ok(None),
-        }
-    }
-
     /// Waits for the lock, to read. A scheduling point.
     #[track_caller]
     pub fn read(&self) -> impl Future<Output = RwLockReadGuard<'_, T>> + use<'_, T> {
@@ -208,7 +197,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_read(&self) -> Result<RwLockReadGuard<'_, T>, TryLockError> {
-        let held = self.try_hold(1, Site::caller())?;
+        let held = self.control.try_hold(1, Site::caller())?;
         let guard = self.value.try_read()?;
         Ok(RwLockReadGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Read) })
     }
@@ -236,7 +225,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_read_owned(self: Arc<Self>) -> Result<OwnedRwLockReadGuard<T>, TryLockError> {
-        let held = self.try_hold(1, Site::caller())?;
+        let held = self.control.try_hold(1, Site::caller())?;
         let guard = Arc::clone(&self.value).try_read_owned()?;
         Ok(OwnedRwLockReadGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Read) })
     }
@@ -278,7 +267,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_write(&self) -> Result<RwLockWriteGuard<'_, T>, TryLockError> {
-        let held = self.try_hold(self.most, Site::caller())?;
+        let held = self.control.try_hold(self.most, Site::caller())?;
         let guard = self.value.try_write()?;
         Ok(RwLockWriteGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Write) })
     }
@@ -306,7 +295,7 @@ impl<T> RwLock<T> {
     /// If somebody else's lock, or place in the queue, forbids it.
     #[track_caller]
     pub fn try_write_owned(self: Arc<Self>) -> Result<OwnedRwLockWriteGuard<T>, TryLockError> {
-        let held = self.try_hold(self.most, Site::caller())?;
+        let held = self.control.try_hold(self.most, Site::caller())?;
         let guard = Arc::clone(&self.value).try_write_owned()?;
         Ok(OwnedRwLockWriteGuard { inner: Guarded::new(guard, held, self.control.payload(), Access::Write) })
     }

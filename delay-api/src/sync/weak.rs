@@ -3,14 +3,10 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The weak senders of a channel.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Weak(AtomicUsize);
 
 impl Weak {
-    pub(super) fn new() -> Self {
-        Self(AtomicUsize::new(0))
-    }
-
     pub(super) fn count(&self) -> u64 {
         self.0.load(Ordering::Acquire) as u64
     }

@@ -5,6 +5,7 @@ use delay_core::{
     world::op::Hint,
 };
 use delay_formats::{
+    event::Verb,
     panics::{is_bug, text_of},
     settings::Panics,
     site::Site,
@@ -52,7 +53,7 @@ fn keep(message: String) {
     context::with(|context| {
         let task = context.world.actor();
         context.hint(Hint::Panicked);
-        context.record(Site::caller(), |_| format!("panics: {message}"));
+        context.record(Site::caller(), |_| Verb::Panics.with(&*message));
         let process = context.labels.process(&context.world, task);
         context.tasks.unjoined.push((task, Violation::Panic { process, message, place }));
     });

@@ -10,7 +10,7 @@ use delay_core::{
     live::{context, leaf::Leaf, narrate::Await, point},
     world::op::{Hint, Op, TaskOp},
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, settings::splits::Class, site::Site};
 use std::{
     fmt,
     future::Future,
@@ -51,7 +51,7 @@ impl Target {
             return;
         }
         backend::within_if(self.execution, |context| {
-            context.record(site, |context| format!("aborts {}", context.labels.process(&context.world, self.process)));
+            context.record(site, |context| Verb::Aborts.on(context.labels.process(&context.world, self.process)));
             context.world.apply(Op::Task(self.process, TaskOp::Abort), site);
         });
     }
@@ -64,7 +64,7 @@ impl Target {
             let is_over = context.apply(Op::Task(self.process, TaskOp::IsOver)).is_true();
             let state = if is_over { "finished" } else { "unfinished" };
             context.note(site, |context| {
-                format!("finds {} {state}", context.labels.process(&context.world, self.process))
+                Verb::FindsTask.with(state).on(context.labels.process(&context.world, self.process))
             });
             is_over
         })
@@ -128,7 +128,7 @@ impl<T> Joining<T> {
             cx,
             || Op::Task(child, TaskOp::Join),
             |context, _| {
-                context.record(site, |context| format!("joins {}", context.labels.process(&context.world, child)));
+                context.record(site, |context| Verb::Joins.on(context.labels.process(&context.world, child)));
             }
         ));
         Poll::Ready(self.take())
@@ -142,7 +142,7 @@ impl<T> Joining<T> {
         let over = backend::within(self.target.execution, |context| {
             let over = context.apply(Op::Task(child, TaskOp::TryJoin)).is_true();
             if over {
-                context.record(site, |context| format!("joins {}", context.labels.process(&context.world, child)));
+                context.record(site, |context| Verb::Joins.on(context.labels.process(&context.world, child)));
             }
             over
         });

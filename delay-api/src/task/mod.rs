@@ -25,6 +25,7 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Corner,
+    event::Verb,
     settings::splits::{Class, Origin},
     site::Site,
 };
@@ -183,7 +184,7 @@ pub fn yield_now() -> impl Future<Output = ()> + Send + Sync + use<> {
                     // What was ready beside it would have come first.
                     context.hint(Hint::DoubtLazy);
                     context.polling.has_yielded = true;
-                    context.record(site, |_| "goes on".to_owned());
+                    context.record(site, |_| Verb::GoesOn);
                 };
                 // Once a task has had its turn, all the yields that it polls again are over.
                 let had_turn = |context: &mut Context| {

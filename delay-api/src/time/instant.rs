@@ -6,7 +6,7 @@ use delay_core::{
     live::{context, point},
     world::op::{ClockOp, Hint, Op},
 };
-use delay_formats::{limits::NEVER_NANOS, settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, limits::NEVER_NANOS, settings::splits::Class, site::Site};
 use std::{
     cmp::Ordering,
     fmt,
@@ -56,7 +56,7 @@ impl Instant {
         let site = Site::caller();
         let read = context::with(|context| {
             let now = context.apply(Op::Clock(ClockOp::Now)).number();
-            context.note(site, |_| format!("reads the clock: {:?}", Duration::from_nanos(now)));
+            context.note(site, |_| Verb::ReadsClock.with(format!("{:?}", Duration::from_nanos(now))));
             At::Virtual {
                 nanos: now.into(),
                 seen: true,

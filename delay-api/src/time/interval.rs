@@ -10,6 +10,7 @@ use delay_core::{
     world::op::{ClockOp, Hint, Op, Turn},
 };
 use delay_formats::{
+    event::Verb,
     settings::splits::{Class, Origin},
     site::Site,
 };
@@ -56,15 +57,11 @@ pub fn interval(period: Duration) -> Interval {
 /// If `period` is zero.
 #[track_caller]
 pub fn interval_at(start: Instant, period: Duration) -> Interval {
-    let site = Site::caller();
     assert!(period > Duration::ZERO, "`period` must be non-zero.");
     if !delay_core::live::context::is_controlled() {
         return Interval { inner: Side::Tokio(tokio::time::interval_at(start.tokio(), period)) };
     }
     let mut interval = interval(period);
-    if let Side::Controlled(ticking) = &mut interval.inner {
-        ticking.site = site;
-    }
     interval.reset_at(start);
     interval
 }
@@ -152,7 +149,7 @@ impl Ticking {
                     cx,
                     || Op::Turn(turn),
                     |context, _| {
-                        context.record(site, |_| "sees its interval start".to_owned());
+                        context.record(site, |_| Verb::SeesIntervalStart);
                         let now = context.world.actors_now();
                         context.apply(Op::Clock(ClockOp::Hold(now)));
                         if context.world.state.environment.plan.premises.reads_clock { *due } else { now }

@@ -10,6 +10,7 @@ use delay_core::{
     world::op::{ClockOp, Hint, Op, Turn},
 };
 use delay_formats::{
+    event::Verb,
     settings::splits::{Class, Origin},
     site::Site,
 };
@@ -263,7 +264,7 @@ impl Timer {
         (self.settled, self.was_polled) = (Some(deadline), true);
         let fires = |context: &mut Context, _| {
             context.apply(Op::Clock(ClockOp::Hold(deadline)));
-            context.record(site, |_| "sees its timer fire".to_owned());
+            context.record(site, |_| Verb::SeesTimer);
         };
         let op = if self.is_due { Op::Turn(Turn::Ready) } else { Op::Clock(ClockOp::Sleep(deadline)) };
         let was_pending = !self.leaf.is_new() && !self.is_due;

@@ -310,11 +310,7 @@ impl Default for CancellationToken {
 
 impl PartialEq for CancellationToken {
     fn eq(&self, other: &Self) -> bool {
-        match (&self.inner, &other.inner) {
-            (Side::Controlled(one), Side::Controlled(two)) => Arc::ptr_eq(one, two),
-            (Side::Tokio(one), Side::Tokio(two)) => one == two,
-            (Side::Controlled(_), Side::Tokio(_)) | (Side::Tokio(_), Side::Controlled(_)) => false,
-        }
+        self.inner.is_same(&other.inner, Arc::ptr_eq, PartialEq::eq)
     }
 }
 

@@ -226,11 +226,7 @@ impl TaskTracker {
     /// Whether both are the same.
     #[must_use]
     pub fn ptr_eq(left: &Self, right: &Self) -> bool {
-        match (&left.inner, &right.inner) {
-            (Side::Controlled(one), Side::Controlled(two)) => Arc::ptr_eq(one, two),
-            (Side::Tokio(one), Side::Tokio(two)) => theirs::TaskTracker::ptr_eq(one, two),
-            (Side::Controlled(_), Side::Tokio(_)) | (Side::Tokio(_), Side::Controlled(_)) => false,
-        }
+        left.inner.is_same(&right.inner, Arc::ptr_eq, theirs::TaskTracker::ptr_eq)
     }
 }
 

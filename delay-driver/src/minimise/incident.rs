@@ -3,9 +3,7 @@
 use super::Minimiser;
 use crate::{budget::Budget, driver::Runner, random_incidents::Incidents};
 use delay_formats::shrink::remove_unneeded;
-use delay_sim::wire::{
-    Disruption, Draw, Explorer, Fact, Fault, Incident, Injection, MILLISECOND, Schedule, Settings, Switch,
-};
+use delay_sim::wire::{Disruption, Draw, Explorer, Fact, Fault, Injection, MILLISECOND, Schedule, Settings, Switch};
 use std::io;
 
 /// A change to one fault can make another unnecessary, so all are tried again, up to this many times.
@@ -13,12 +11,6 @@ const ROUNDS_MAX: usize = 3;
 
 /// The most samples in one search for a milder incident.
 const SAMPLES_MAX: u64 = 100;
-
-fn with(schedule: &Schedule, injections: &[Injection]) -> Schedule {
-    let mut schedule = schedule.clone();
-    schedule.settings.incident = Some(Incident(injections.to_vec()));
-    schedule
-}
 
 /// The faults that are one step milder than `injection`, in an execution that ends in the millisecond `end`.
 fn milder(injection: &Injection, end: u64) -> Vec<Injection> {
@@ -60,7 +52,7 @@ impl<R: Runner> Minimiser<'_, R> {
         let smallest = self.shrink(schedule)?;
         let execution = self.driver.run_to_end(&smallest)?;
         let smallest = execution.resolved(&smallest);
-        let injections = smallest.settings.incident.as_ref().map_or(&[][..], |it| &it.0);
+        let injections = smallest.injections();
         let (size, is_risk) = (injections.len() as u32, execution.has(Fact::HasUnstatedOutage));
         let mild = smallest.settings.with(Switch::NoOutages);
         let mut other = None;
@@ -96,24 +88,23 @@ impl<R: Runner> Minimiser<'_, R> {
     }
 
     fn shrink(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
-        let (mut schedule, mut injections) =
-            (schedule.clone(), schedule.settings.incident.clone().unwrap_or_default().0);
+        let (mut schedule, mut injections) = (schedule.clone(), schedule.injections().to_vec());
         for _ in 0..ROUNDS_MAX {
-            let before = with(&schedule, &injections);
+            let before = schedule.with_injections(&injections);
             let mut round_robin = before.clone();
             round_robin.settings.explorer = Explorer::Rr;
             if round_robin != before && self.still_fails(&round_robin)? {
                 schedule = round_robin;
             }
-            injections = remove_unneeded(injections, |rest| self.still_fails(&with(&schedule, rest)))?;
+            injections = remove_unneeded(injections, |rest| self.still_fails(&schedule.with_injections(rest)))?;
             for index in 0..injections.len() {
                 while self.soften(&schedule, &mut injections, index)? {}
             }
-            if with(&schedule, &injections) == before {
+            if schedule.with_injections(&injections) == before {
                 break;
             }
         }
-        Ok(with(&schedule, &injections))
+        Ok(schedule.with_injections(&injections))
     }
 
     /// Replaces the fault at `index` with a milder one that keeps the failure. Returns whether there was one.
@@ -121,7 +112,7 @@ impl<R: Runner> Minimiser<'_, R> {
         let original = injections[index].clone();
         for other in milder(&original, self.failure.totals.nanoseconds / MILLISECOND) {
             injections[index] = other;
-            if self.still_fails(&with(schedule, injections))? {
+            if self.still_fails(&schedule.with_injections(injections))? {
                 return Ok(true);
             }
         }

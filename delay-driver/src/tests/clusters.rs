@@ -29,7 +29,7 @@ fn a_default_search_has_a_thousand_incidents_or_says_that_it_had_few() {
         (500, 59, "only 59 incidents among "),
     ] {
         let (statement, fake) = statement(cluster(milliseconds), Budget::default());
-        let summary = statement.summary();
+        let summary = statement.summary().to_string();
         assert!(summary.starts_with(beginning) && statement.doubts.is_empty(), "{summary}");
         assert_eq!(summary.contains("--samples"), incidents < 1_000, "{summary}");
         assert_eq!(counts(&fake).0, incidents);
@@ -43,7 +43,10 @@ fn the_other_searches_get_an_eighth_of_a_budget_and_the_claim_says_so() {
     let (statement, fake) = statement(cluster(500), Budget { max_delays: Some(1), ..within(400) });
     let (incidents, others) = counts(&fake);
     assert!((695..=700).contains(&incidents) && (98..=105).contains(&others), "{incidents} and {others}");
-    assert!(statement.summary().contains("at only some places") && statement.doubts.is_empty(), "{statement:?}");
+    assert!(
+        statement.summary().to_string().contains("at only some places") && statement.doubts.is_empty(),
+        "{statement:?}"
+    );
     // The baseline has its turn after the first 30 seconds.
     assert!(fake.log[70..75].iter().all(|it| it.draw.is_none()));
 }

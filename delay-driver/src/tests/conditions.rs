@@ -37,7 +37,7 @@ fn guidance_keeps_to_the_users_bound() {
     let budget = Budget { samples: Some(1_000), max_delays: Some(2), ..Budget::default() };
     let (statement, fake) = statement(Fake { evaluates: stages, ..Fake::new(40) }, budget);
     assert!(fake.log.iter().all(|schedule| schedule.deviations.len() <= 2));
-    assert!(statement.summary().contains("; 2 `sometimes!` conditions held"), "{statement:?}");
+    assert!(statement.summary().to_string().contains("; 2 `sometimes!` conditions held"), "{statement:?}");
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn an_unmet_condition_uses_the_whole_budget_and_is_named() {
     let (statement, with) = statement(fake(never), Budget::default());
     assert!(without.log.len() < 2_500 && with.log.len() > 4_900, "{} and {}", without.log.len(), with.log.len());
     assert_eq!(
-        statement.summary(),
+        statement.summary().to_string(),
         r#"inconclusive: `sometimes!` "the leader's \"lease\": lost" at src/lib.rs:9 was never true (see --budget)"#
     );
 }
@@ -55,5 +55,5 @@ fn an_unmet_condition_uses_the_whole_budget_and_is_named() {
 #[test]
 fn an_exhausted_search_ends_with_an_unmet_condition() {
     let (statement, _) = statement(Fake { evaluates: never, ..Fake::new(2) }, Budget::default());
-    assert!(statement.summary().ends_with("was never true; no schedule is left to try"), "{statement:?}");
+    assert!(statement.summary().to_string().ends_with("was never true; no schedule is left to try"), "{statement:?}");
 }

@@ -72,7 +72,8 @@ fn search(budget: Budget) -> (String, Vec<(u32, u32)>) {
     (
         Statement::new(&survey, &budget, &driver.conditions, &driver.set_aside, |_| Ok(String::new()))
             .unwrap()
-            .summary(),
+            .summary()
+            .to_string(),
         driver.runner.crashes,
     )
 }

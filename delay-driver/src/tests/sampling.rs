@@ -48,7 +48,7 @@ fn the_numbers_of_a_statement_are_those_of_the_log() {
         let summary = format!(
             "inconclusive: {schedules} schedules tried {tried} of the 40 places in your code that a pass needs (see --samples)"
         );
-        assert_eq!(statement.summary(), summary);
+        assert_eq!(statement.summary().to_string(), summary);
     }
 }
 
@@ -75,21 +75,21 @@ fn a_default_search_ends_sooner_once_its_highest_bound_is_complete() {
     let search =
         |is_deterministic| statement(Fake { is_deterministic, steps: 20_000, ..Fake::new(8) }, Budget::default());
     let ((complete, shorter), (_, longer)) = (search(true), search(false));
-    assert!(complete.summary().ends_with("exhaustive up to 2 delays for one seed"), "{complete:?}");
+    assert!(complete.summary().to_string().ends_with("exhaustive up to 2 delays for one seed"), "{complete:?}");
     assert!(shorter.log.len() < longer.log.len() / 2, "{} and {}", shorter.log.len(), longer.log.len());
 }
 
 #[test]
 fn a_long_test_gets_its_baseline_from_a_sweep() {
     let (statement, fake) = statement(Fake { steps: 1_000_000, ..Fake::new(200) }, samples(2));
-    assert_eq!(statement.summary(), "2 schedules; each racing call was delayed");
+    assert_eq!(statement.summary().to_string(), "2 schedules; each racing call was delayed");
     assert_eq!(fake.delayed_places(|_| true).len(), 200);
 }
 
 #[test]
 fn the_places_that_a_sweep_reveals_belong_to_the_baseline() {
     let long = || Fake { steps: 1_000_000, hidden_places: 3, ..Fake::new(200) };
-    let summary = statement(long(), samples(2)).0.summary();
+    let summary = statement(long(), samples(2)).0.summary().to_string();
     assert_eq!(
         summary,
         "inconclusive: 2 schedules tried 200 of the 203 places in your code that a pass needs (see --samples)"
@@ -106,9 +106,12 @@ fn a_search_whose_first_schedule_runs_out_of_time_has_no_baseline() {
         ..Fake::new(0)
     };
     let (limited, _) = statement(slow(), Budget { time: Some(Duration::from_secs(10)), ..Budget::default() });
-    assert_eq!(limited.summary(), "inconclusive: with a slow task, the first schedule ran out of time (see --budget)");
+    assert_eq!(
+        limited.summary().to_string(),
+        "inconclusive: with a slow task, the first schedule ran out of time (see --budget)"
+    );
     let (extended, _) = statement(slow(), Budget::default());
-    assert!(extended.doubts.is_empty() && !extended.summary().contains("neither passed"), "{extended:?}");
+    assert!(extended.doubts.is_empty() && !extended.summary().to_string().contains("neither passed"), "{extended:?}");
 }
 
 #[test]
@@ -125,7 +128,7 @@ fn a_test_passes_only_with_the_baseline_of_each_search() {
             let (statement, fake) = statement(Fake { cost: Duration::from_millis(1), ..Fake::tokio(178) }, budget);
             let has_baseline = searches.iter().all(|search| fake.delayed_places(search).len() == 178);
             assert_eq!(statement.doubts.is_empty(), has_baseline, "{milliseconds} ms: {statement:?}");
-            assert!(has_baseline || statement.summary().ends_with("(see --run-budget)"), "{statement:?}");
+            assert!(has_baseline || statement.summary().to_string().ends_with("(see --run-budget)"), "{statement:?}");
             verdicts.insert(has_baseline);
         }
     }
@@ -138,7 +141,10 @@ fn only_a_default_budget_is_exceeded_for_the_baseline() {
     let (extended, fake) = statement(slow(), Budget::default());
     assert!(extended.doubts.is_empty() && (200..400).contains(&fake.log.len()), "{extended:?}");
     let (limited, fake) = statement(slow(), Budget { time: Some(Duration::from_secs(10)), ..Budget::default() });
-    assert!(limited.summary().starts_with("inconclusive: with a slow task, ") && fake.log.len() <= 101, "{limited:?}");
+    assert!(
+        limited.summary().to_string().starts_with("inconclusive: with a slow task, ") && fake.log.len() <= 101,
+        "{limited:?}"
+    );
 }
 
 #[test]
@@ -151,14 +157,14 @@ fn a_nondeterministic_test_has_no_complete_bound() {
 fn a_test_without_a_choice_runs_once() {
     let (statement, fake) = statement(Fake { facts: Vec::new(), ..Fake::new(0) }, Budget::default());
     assert_eq!(
-        (statement.summary().as_str(), fake.log.len()),
+        (statement.summary().to_string().as_str(), fake.log.len()),
         ("1 schedule; sequential; there is no other order to try", 1)
     );
 }
 
 #[test]
 fn threads_that_share_nothing_are_not_sequential() {
-    let summary = statement(Fake::new(0), Budget::default()).0.summary();
+    let summary = statement(Fake::new(0), Budget::default()).0.summary().to_string();
     assert!(summary.ends_with("; nothing raced") && !summary.contains("sequential"), "{summary}");
 }
 
@@ -170,7 +176,7 @@ fn a_slow_test_gets_schedules_for_its_own_places_and_a_quick_one_for_its_depende
         assert!(statement.doubts.is_empty(), "{statement:?}");
         let delayed = fake.delayed_places(Settings::has_lateness);
         assert!((0..own_places).all(|place| delayed.contains(&place)), "{delayed:?}");
-        (statement.summary(), distinct(&fake.log), delayed.len())
+        (statement.summary().to_string(), distinct(&fake.log), delayed.len())
     };
     let [none, few, many] = [0, 3, 12].map(|own_places| search(1_000_000, own_places));
     assert_eq!(none, ("4 schedules; no race seen in your own code".to_owned(), 5, 0));

@@ -147,7 +147,10 @@ fn the_result_counts_the_failing_schedules_of_all_searches() {
     let fake = Fake { facts: vec![Fact::HasOrders, Fact::StopsAtIoError], fails, ..Fake::new(6) };
     let (statement, fake) = statement(fake, Budget::default());
     let failing = fake.log.iter().filter(|schedule| fails(schedule, 0)).collect::<HashSet<_>>().len();
-    assert!(failing > 1 && statement.summary().contains(&format!(", {failing} set aside (io-error)")), "{statement:?}");
+    assert!(
+        failing > 1 && statement.summary().to_string().contains(&format!(", {failing} set aside (io-error)")),
+        "{statement:?}"
+    );
     let line = format!("set aside (io-error): {failing} failing schedules, because the test stops at");
     assert!(statement.details().contains(&line), "{statement:?}");
 }

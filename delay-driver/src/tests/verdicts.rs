@@ -61,8 +61,13 @@ fn a_risk_does_not_end_the_search_for_others() {
 fn a_test_that_always_fails_on_several_threads_needs_its_flavor() {
     let fake = Fake { fails: |it, _| !it.settings.has(Switch::AsWritten), ..Fake::tokio(8) };
     let (statement, _) = statement(fake, Budget::default());
-    assert!(statement.summary().contains("1 set aside (flavor)"), "{statement:?}");
-    assert!(statement.summary().contains("\n  failures were set aside because the test is written for one thread"));
+    assert!(statement.summary().to_string().contains("1 set aside (flavor)"), "{statement:?}");
+    assert!(
+        statement
+            .summary()
+            .to_string()
+            .contains("\n  failures were set aside because the test is written for one thread")
+    );
     assert!(statement.details().contains("every schedule ends with a panic"), "{statement:?}");
 }
 

@@ -30,7 +30,7 @@ use std::{
 };
 
 /// A search that was stopped.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Saved {
     /// An exhaustive one, or the exhaustive part of one.
     Exhaustive(Position),
@@ -39,7 +39,7 @@ pub enum Saved {
 }
 
 /// How far an exhaustive search has come.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Position {
     /// What was counted.
     pub coverage: Coverage,
@@ -52,17 +52,28 @@ pub struct Position {
     /// What was visited.
     pub visited: Prints,
     /// The ids of processes and objects, and what tells states apart.
+    #[serde(with = "Names")]
     pub names: Order,
 }
 
-/// What was visited, as it is saved.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Order")]
+struct Names {
+    processes: Vec<(u32, u32)>,
+    objects: Vec<(u32, u32, bool)>,
+    sees_old_mail: bool,
+}
+
+/// What was visited, as it is saved. The words of fingerprints may take too much memory to be copied, so the harness streams them.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Prints {
     /// How many bits a fingerprint has.
     pub fingerprints: Fingerprints,
     /// States: the words of their fingerprints, in no order.
+    #[serde(skip)]
     pub states: Vec<u64>,
     /// States with their explorers: the words of the fingerprint of each, and one that is larger the fewer delays it was reached with.
+    #[serde(skip)]
     pub pairs: Vec<u64>,
     /// How many were visited, where nothing is remembered of them.
     pub forgotten: u64,
@@ -82,7 +93,7 @@ pub struct Entry {
 }
 
 /// How far a sampling search has come.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Sampled {
     /// What was counted.
     pub coverage: Coverage,

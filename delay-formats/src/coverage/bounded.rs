@@ -1,7 +1,7 @@
 //! What a search that has not visited everything can claim: its baseline, and all schedules within some bounds.
 
+pub use super::covered::{Baseline, Bounded, FaultReach, LongWait};
 use super::{Corner, Coverage, count};
-pub use crate::protocol::covered::{Baseline, Bounded, FaultReach, LongWait};
 use crate::{
     limits::RUN_ON_STEPS,
     settings::{Algorithm, Cache, Reduction},
@@ -158,15 +158,15 @@ mod tests {
     fn the_line_of_a_pass_has_one_bound_and_every_limit() {
         let baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
         let mut coverage = Coverage { baseline, probed: 80, ..Coverage::new(&Settings::default()) };
-        assert_eq!(coverage.pass_line(&Stop::Time), "no failure found in 87 schedules");
+        assert_eq!(coverage.pass_summary(&Stop::Time).to_string(), "no failure found in 87 schedules");
         coverage.add_bound(Bounded { delays: 1, states: 1, steps: 9, reach: None, idle: None });
         coverage.add_bound(Bounded { delays: 3, states: 1, steps: 9, reach: Some(2_000_000), idle: None });
-        assert_eq!(coverage.pass_line(&Stop::Time), "no failure found with up to 1 delay");
+        assert_eq!(coverage.pass_summary(&Stop::Time).to_string(), "no failure found with up to 1 delay");
         coverage.max_delays = Some(3);
         coverage.totals.one_fault = Some(FaultReach { schedules: 9, before: None, delays: None, assumptions: 0 });
         coverage.totals.corners = Corner::Hashed.bit() | Corner::NoReturn.bit();
         assert_eq!(
-            coverage.pass_line(&Stop::Time),
+            coverage.pass_summary(&Stop::Time).to_string(),
             "no failure found with up to 3 delays in the first 2ms of virtual time, or any one fault at any step\n  \
              std's `HashMap` was only tried in the iteration order of this seed\n  the body never returned"
         );

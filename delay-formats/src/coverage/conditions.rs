@@ -2,8 +2,8 @@
 //!
 //! Invariant: the result does not depend on the order in which executions, workers or shards are merged.
 
+pub use super::covered::{Condition, ConditionStatus, Conditions};
 use super::{Coverage, count};
-pub use crate::protocol::covered::{Condition, ConditionStatus, Conditions};
 use crate::verdict::Stop;
 use std::cmp::Reverse;
 

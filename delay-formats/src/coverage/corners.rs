@@ -1,6 +1,6 @@
 //! What a search has met and could not look into.
 
-use super::Coverage;
+use super::{Coverage, Limit, LimitKind};
 use crate::verdict::{Stop, Unsupported};
 
 /// What helps where a static outlives an execution.
@@ -89,6 +89,16 @@ impl Corner {
         1 << self as u32
     }
 
+    /// Whether its line is a warning, says what was not searched, or speaks for itself.
+    const fn kind(self) -> LimitKind {
+        match self {
+            Self::StillHeld => LimitKind::Warning,
+            Self::Unwatched | Self::Unhooked | Self::Lasting | Self::Unsteady | Self::Unfamiliar => LimitKind::Remark,
+            Self::NoReturn | Self::LongBody => LimitKind::Remark,
+            _ => LimitKind::StillOpen,
+        }
+    }
+
     pub(super) const fn line(self) -> &'static str {
         match self {
             Self::Unwatched => {
@@ -105,38 +115,28 @@ impl Corner {
             }
 
             Self::Spinning => {
-                "still open: a task keeps reading memory that no other task changes, so the execution was stopped there"
+                "a task keeps reading memory that no other task changes, so the execution was stopped there"
             }
             Self::Unfamiliar => {
                 "not watched: memory shared through std's locks and atomics; delay does not recognise this build of std or of a lock crate"
             }
             Self::Statics | Self::SetOnce => {
-                "still open: tasks change a static, so only the first execution sees the initial value"
+                "tasks change a static, so only the first execution sees the initial value"
             }
-            Self::Survives => "still open: after a crash within a poll, a destructor changes memory outside its node",
-            Self::Sleeps => {
-                "still open: `std::thread::sleep` takes no virtual time; `delay::stdlib::thread::sleep` does"
-            }
-            Self::NoRuntime => {
-                "still open: a thread of std spawns a task, which panics on tokio unless it has entered the runtime"
-            }
-            Self::Served => {
-                "still open: after `close`, tokio's `try_recv` returns `Empty` while a waiting sender holds a permit"
-            }
-            Self::Together => {
-                "still open: polls in which several futures of a task are ready at once were only sampled"
-            }
-            Self::Coarse => {
-                "still open: some operations ran as one step, although another thread could run in the middle of them"
-            }
-            Self::Unmodelled => "still open: the search stopped where delay behaves differently from tokio",
-            Self::Hashed => "still open: std's `HashMap` was only tried in the iteration order of this seed",
-            Self::Locals => "still open: tasks change thread-locals, and no task was moved to another thread",
-            Self::Undecided => "still open",
-            Self::StillHeld => "warning: some executions ended before a scripted link had released its message",
+            Self::Survives => "after a crash within a poll, a destructor changes memory outside its node",
+            Self::Sleeps => "`std::thread::sleep` takes no virtual time; `delay::stdlib::thread::sleep` does",
+            Self::NoRuntime => "a thread of std spawns a task, which panics on tokio unless it has entered the runtime",
+            Self::Served => "after `close`, tokio's `try_recv` returns `Empty` while a waiting sender holds a permit",
+            Self::Together => "polls in which several futures of a task are ready at once were only sampled",
+            Self::Coarse => "some operations ran as one step, although another thread could run in the middle of them",
+            Self::Unmodelled => "the search stopped where delay behaves differently from tokio",
+            Self::Hashed => "std's `HashMap` was only tried in the iteration order of this seed",
+            Self::Locals => "tasks change thread-locals, and no task was moved to another thread",
+            Self::Undecided => "a monitor could not decide",
+            Self::StillHeld => "some executions ended before a scripted link had released its message",
             Self::NoReturn => "the body never returned",
             Self::LongBody => "it may hang, or need more steps",
-            Self::Stuck => "still open: a task spins or blocks in code that delay does not control, and was cut off",
+            Self::Stuck => "a task spins or blocks in code that delay does not control, and was cut off",
         }
     }
 }
@@ -185,22 +185,26 @@ impl Coverage {
         Stop::Time
     }
 
-    /// `is_claimed`: the statement says that all of something was visited, which needs its condition.
-    pub(super) fn corners(&self, is_claimed: bool, add: &mut impl FnMut(String)) {
-        for corner in Corner::ALL.into_iter().filter(|corner| self.has_met(*corner)) {
-            match (corner, &self.totals.still_running) {
-                (Corner::Stuck | Corner::Unmodelled | Corner::Undecided, Some(cause)) => {
-                    add(format!("{}: {cause}", corner.line()));
+    /// The limits that the met corners put on a claim. Some matter only if the statement says that all of something was visited.
+    pub(super) fn corners(&self, is_claimed: bool) -> impl Iterator<Item = (Corner, Limit)> {
+        Corner::ALL.into_iter().filter(|corner| self.has_met(*corner)).filter_map(move |corner| {
+            let text = match (corner, &self.totals.still_running) {
+                (Corner::Undecided, Some(cause)) => cause.clone(),
+                (Corner::Stuck | Corner::Unmodelled, Some(cause)) => format!("{}: {cause}", corner.line()),
+                (Corner::StillHeld, _) if self.unreleased_link().is_some() => return None,
+                (Corner::Unwatched | Corner::Together | Corner::Hashed | Corner::Locals, _) if !is_claimed => {
+                    return None;
                 }
-                (Corner::StillHeld, _) if self.unreleased_link().is_some() => {}
-                (Corner::Unwatched | Corner::Together | Corner::Hashed | Corner::Locals, _) if !is_claimed => {}
                 (Corner::Statics, _) if let Some(statics) = &self.totals.statics => {
-                    add(format!("{}; {FRESH_STATICS}", corner.line().replace("a static", statics)));
+                    format!(
+                        "tasks change {statics}, so only the first execution sees the initial value; {FRESH_STATICS}"
+                    )
                 }
-                (Corner::SetOnce | Corner::LongBody, _) => {}
-                (Corner::Unsteady, _) if self.has_met(Corner::Unfamiliar) => {}
-                _ => add(corner.line().to_owned()),
-            }
-        }
+                (Corner::SetOnce | Corner::LongBody, _) => return None,
+                (Corner::Unsteady, _) if self.has_met(Corner::Unfamiliar) => return None,
+                _ => corner.line().to_owned(),
+            };
+            Some((corner, corner.kind().of(text)))
+        })
     }
 }

@@ -4,37 +4,38 @@ mod baselines;
 mod bounded;
 mod conditions;
 mod corners;
+pub mod covered;
 mod doubt;
 mod found;
 mod inputs;
 mod live_only;
 mod open;
+mod result;
 mod shards;
 mod summary;
 mod totals;
-mod wire;
 
+pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
     limits::UNIFORM_DRAWS_MAX,
     settings::{Algorithm, Cache, Fingerprints, Mode, Reduction, Settings},
     verdict::Stop,
 };
-pub use crate::{
-    numbers::{bytes, count, grouped, parse_bytes},
-    protocol::covered::OutOfMemory,
-};
 pub use bounded::{Baseline, Bounded, FaultReach, LongWait};
 pub use conditions::{Condition, ConditionStatus, Conditions, is_written_in};
 pub use corners::{Corner, FRESH_STATICS};
+pub use covered::OutOfMemory;
 pub use doubt::Doubt;
 pub use live_only::LiveOnlyReason;
+pub use result::{Limit, LimitKind, Summary};
+use serde::{Deserialize, Serialize};
 pub use shards::{Part, Shared};
 use std::fmt::Write as _;
 pub use totals::{Alike, CycleSearchStats, Gap, InputTotals, Totals};
-pub use wire::WireError;
 
 /// Samples of one stratum.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Stratum {
     /// Delays of its executions.
     pub delays: u32,
@@ -46,7 +47,9 @@ pub struct Stratum {
 
 /// What a search covered.
 // Users can match on all fields of this struct, so a new field would break their code. Add new figures to `Totals`.
-#[derive(Clone, PartialEq, Eq, Debug)]
+// Neither a merged nor a resumed search may state what the skipped fields say.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Coverage {
     /// Which search.
     pub algorithm: Algorithm,
@@ -75,25 +78,32 @@ pub struct Coverage {
     /// Executions cut at `max_steps`.
     pub truncated: u64,
     /// Always `None`: [`Coverage::bounds`] says where executions were cut.
+    #[serde(skip)]
     pub cut_after: Option<u32>,
     /// The virtual time, in nanoseconds, before which every state was visited, and how many those are.
+    #[serde(skip)]
     pub proved: Option<(u64, u64)>,
     /// The covered bound with the most delays, where states are left.
     pub bounded: Option<Bounded>,
     /// Covered bounds with fewer delays that reach further.
+    #[serde(default)]
     pub longer_bounds: Vec<Bounded>,
     /// The baseline, if the mode has one.
     pub baseline: Option<Baseline>,
     /// Always `None`: a pass needs the [`Coverage::baseline`], not a number of delays.
+    #[serde(skip)]
     pub passing_delays: Option<u32>,
     /// Where the memory has gone, if its limit was reached.
     pub out_of_memory: Option<OutOfMemory>,
     /// Executions that were sampled beside the search, if it did not end or one of them failed.
+    #[serde(default)]
     pub probed: u64,
     /// Independent steps were made in one order only.
+    #[serde(skip)]
     pub has_movers: bool,
     /// Distinct states in which executions ended, where a test compares searches by them.
     #[cfg(feature = "test-hooks")]
+    #[serde(skip)]
     pub end_states: u64,
     /// States visited.
     pub states: u64,
@@ -401,8 +411,21 @@ impl Coverage {
         text
     }
 
+    /// Whether the statement says that all states or executions were visited, at least within a bound on delays.
+    fn claims_everything(&self, stop: &Stop) -> bool {
+        let is_exhaustive = matches!(self.mode, Mode::Ses | Mode::SesSs) && self.algorithm != Algorithm::Pb;
+        let has_exact_bound = *stop == Stop::Delays
+            && self.cache != Cache::State
+            && self.reduction == Reduction::None
+            && self.algorithm != Algorithm::Concolic;
+        is_exhaustive
+            && (*stop == Stop::Exhausted || has_exact_bound)
+            && self.leaves_nothing_out()
+            && !self.is_partial()
+    }
+
     fn caveats(&self, stop: &Stop, text: &mut String) {
-        let is_claimed = text.starts_with("every ")
+        let is_claimed = self.claims_everything(stop)
             || self.proved.is_some()
             || self.bounded.is_some()
             || self.swept_faults().is_some();
@@ -457,12 +480,12 @@ impl Coverage {
         if self.doubt(stop) == Some(Doubt::UnmetCondition) {
             add(self.advice_on_conditions(stop).to_owned());
         }
-        self.remarks(&mut add);
+        self.remarks(|limit| add(limit.to_string()));
         // What was refused was not looked at.
         if !self.met_choice && self.totals.inputs.is_none() && !matches!(stop, Stop::Irreducible(_)) {
             add("warning: there was nothing to schedule, so the test has only one execution: either the test is sequential, or its channels, tasks and timers are not those of delay".to_owned());
         }
-        self.corners(is_claimed, &mut add);
+        self.corners(is_claimed).for_each(|(_, limit)| add(limit.to_string()));
     }
 
     /// A link with faults of its own that no message has matched. Other shards may have seen such a message.
@@ -478,40 +501,44 @@ impl Coverage {
     }
 
     /// What was noticed of the program.
-    fn remarks(&self, mut add: impl FnMut(String)) {
+    fn remarks(&self, mut add: impl FnMut(Limit)) {
         if self.totals.merged_ops {
-            add("still open: other tasks were not run between some operations that do not wait".to_owned());
+            add(LimitKind::StillOpen.of("other tasks were not run between some operations that do not wait"));
         }
         if self.totals.reads_clock {
-            add("still open: comparisons with `elapsed()` were not explored, because the clock stopped only at known deadlines".to_owned());
+            add(LimitKind::StillOpen.of(
+                "comparisons with `elapsed()` were not explored, because the clock stopped only at known deadlines",
+            ));
         }
         if self.totals.foreign_wakes > 0 {
             let who = self.totals.woken_first.as_deref().unwrap_or("a task");
             let wakes = count(self.totals.foreign_wakes, "wake");
-            add(format!(
+            add(LimitKind::Remark.of(format!(
                 "partly uncontrolled: {wakes} came from code that delay does not control, and the first one woke {who}; use delay's threads, sockets and channels there, or write a `#[tokio::test]`"
-            ));
+            )));
         }
         if let Some(endpoint) = &self.totals.unbound {
-            add(format!("warning: messages were left for endpoint {endpoint}, which nobody binds: is its name right?"));
+            add(LimitKind::Warning
+                .of(format!("messages were left for endpoint {endpoint}, which nobody binds: is its name right?")));
         }
         if let Some(link) = self.unmatched_link() {
-            add(format!("warning: no message has matched the {link}: are its names right?"));
+            add(LimitKind::Warning.of(format!("no message has matched the {link}: are its names right?")));
         } else if let Some(link) = self.unreleased_link() {
-            add(format!("warning: the {link} has never released its message: can its condition become true?"));
+            add(LimitKind::Warning
+                .of(format!("the {link} has never released its message: can its condition become true?")));
         }
         if self.totals.unheard > 0 {
             let events = count(self.totals.unheard, "event");
             let first = self.totals.unheard_first.as_deref().unwrap_or("an event");
-            add(format!(
+            add(LimitKind::Remark.of(format!(
                 "{events} announced that no monitor receives, the first of type {first}: register a monitor for that type"
-            ));
+            )));
         }
         if self.totals.unseen > 0 {
-            add(format!(
+            add(LimitKind::Remark.of(format!(
                 "{} observed, but no invariant takes that type: register one",
                 count(self.totals.unseen, "value")
-            ));
+            )));
         }
     }
 }

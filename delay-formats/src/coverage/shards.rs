@@ -10,9 +10,11 @@ use crate::{
     settings::{Cache, Mode, Shard},
     verdict::Stop,
 };
+use serde::{Deserialize, Serialize};
 
 /// Which part of a search a coverage is about.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Part {
     /// This shard's; the only one of a search that is not divided.
     Of(Shard),
@@ -21,7 +23,8 @@ pub enum Part {
 }
 
 /// What every shard of an exhaustive search does alike, before the frontier is divided.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Shared {
     /// The delay bound at whose end the frontier was divided.
     pub bound: u32,
@@ -342,15 +345,6 @@ mod tests {
             one.totals.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
             (one, Stop::Time)
         })
-    }
-
-    /// The command of release 0.4 refuses fields that it does not know.
-    #[test]
-    fn only_a_shard_sends_its_samples_and_its_sweep() {
-        let [(shard, stop), _] = endless();
-        let whole = Coverage { part: Part::Of(Shard::WHOLE), ..shard.clone() };
-        let sent = [shard, whole].map(|coverage| coverage.to_wire(&stop, [].into()));
-        assert_eq!(sent.map(|it| (it.samples.is_some(), it.one_fault.is_some())), [(true, true), (false, false)]);
     }
 
     /// The merged summary after a change to the first shard.

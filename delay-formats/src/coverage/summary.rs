@@ -1,6 +1,6 @@
 //! A result as its author reads it: one plain line, and at most two of advice. [`Coverage::sentences`] has the details.
 
-use super::{Corner, Coverage, Doubt, OutOfMemory, Part, bytes, count};
+use super::{Corner, Coverage, Doubt, Limit, LimitKind, OutOfMemory, Part, Summary, bytes, count};
 use crate::{
     numbers::about_bytes,
     settings::{Algorithm, Cache, Mode, Reduction},
@@ -14,7 +14,7 @@ impl Coverage {
             return self.how_found() + &self.condition_of_finding();
         }
         let doubt = self.doubt(stop);
-        let mut conditions = self.conditions(doubt);
+        let mut conditions: Vec<String> = self.conditions(doubt).iter().map(Limit::to_string).collect();
         let mut headline = match doubt {
             Some(doubt) => format!("inconclusive: {}", self.cause(doubt, stop)),
             None => self.claim(stop, if conditions.is_empty() { "" } else { ", except as noted" }),
@@ -34,12 +34,16 @@ impl Coverage {
         [Some(headline), advice, first, rest].into_iter().flatten().collect::<Vec<_>>().join("\n  ")
     }
 
-    /// A pass as the command shows it: the main claim, and then one line for each limit of that claim, which becomes a footnote.
+    /// A pass as the command shows it: the main claim, and the limits of that claim, which become footnotes.
     #[doc(hidden)]
-    pub fn pass_line(&self, stop: &Stop) -> String {
+    pub fn pass_summary(&self, stop: &Stop) -> Summary {
         let mut limits = self.conditions(None);
         let mut claim = if self.passes_by_baseline(stop) && !self.is_complete(stop) {
-            limits.extend(self.baseline.as_ref().and_then(|baseline| Some(baseline.long_wait.as_ref()?.words())));
+            limits.extend(
+                self.baseline
+                    .as_ref()
+                    .and_then(|baseline| Some(LimitKind::Remark.of(baseline.long_wait.as_ref()?.words()))),
+            );
             self.main_claim()
         } else {
             self.claim(stop, if limits.is_empty() { "" } else { ", except as noted" })
@@ -47,11 +51,11 @@ impl Coverage {
         if let Some(held) = self.totals.conditions.all_held() {
             claim.extend([", and ", &held]);
         }
-        limits.extend(self.has_met(Corner::NoReturn).then(|| Corner::NoReturn.line().to_owned()));
-        limits.extend(self.shard_remark());
-        // Beside a `PASS`, the label would read like the result `OPEN`.
-        let limits = limits.iter().map(|limit| limit.trim_start_matches("still open: "));
-        [claim.as_str()].into_iter().chain(limits).collect::<Vec<_>>().join("\n  ")
+        let no_return = self.has_met(Corner::NoReturn).then(|| Corner::NoReturn.line().to_owned());
+        limits.extend(no_return.into_iter().chain(self.shard_remark()).map(|text| LimitKind::Remark.of(text)));
+        // Beside a `PASS`, the label "still open" would read like the result `OPEN`.
+        limits.iter_mut().filter(|it| it.kind == LimitKind::StillOpen).for_each(|it| it.kind = LimitKind::Remark);
+        Summary { limits, ..claim.into() }
     }
 
     /// The bound that the test has asked for, or else the one that reaches furthest, and the single faults. Without those, the work done.
@@ -228,9 +232,7 @@ impl Coverage {
             }
             (_, Stop::States) => "raise `max_states`",
             (Doubt::AllCut, _) if self.truncated == 0 => "an `assume` ends every execution",
-            (Doubt::AllCut, _) if self.totals.still_running.as_ref().is_some_and(|task| task.starts_with("main ")) => {
-                "raise `max_steps`"
-            }
+            (Doubt::AllCut, _) if self.totals.is_body_running => "raise `max_steps`",
             (Doubt::AllCut, _) => {
                 let task = self.totals.still_running.as_deref().unwrap_or("a task");
                 return Some(format!(
@@ -249,21 +251,22 @@ impl Coverage {
     }
 
     /// The limits of the claim that the program has met.
-    fn conditions(&self, doubt: Option<Doubt>) -> Vec<String> {
-        let mut lines = Vec::new();
-        let mut add = |line| lines.push(line);
+    fn conditions(&self, doubt: Option<Doubt>) -> Vec<Limit> {
         // That a condition can never hold is a claim too, with the same gaps as a pass.
-        self.corners(matches!(doubt, None | Some(Doubt::UnmetCondition)), &mut add);
-        self.unmet_conditions().filter(|_| doubt != Some(Doubt::UnmetCondition)).into_iter().for_each(&mut add);
-        self.remarks(&mut add);
-        self.gaps_of_inputs(&mut add);
+        let corners = self.corners(matches!(doubt, None | Some(Doubt::UnmetCondition)));
+        // The headline says that the body never returned.
+        let mut limits: Vec<_> = corners.filter(|(corner, _)| *corner != Corner::NoReturn).map(|it| it.1).collect();
+        let unmet = self.unmet_conditions().filter(|_| doubt != Some(Doubt::UnmetCondition));
+        limits.extend(unmet.map(|text| LimitKind::Remark.of(text)));
+        self.remarks(|limit| limits.push(limit));
+        self.gaps_of_inputs(&mut |text| limits.push(LimitKind::Remark.of(text)));
         if self.lassos.is_some_and(|looked| looked.unconfirmed > 0) {
-            add("still open: a loop seemed to be endless, but running the loop did not confirm that".to_owned());
+            limits.push(
+                LimitKind::StillOpen.of("a loop seemed to be endless, but running the loop did not confirm that"),
+            );
         }
-        // The headline says this.
-        lines.retain(|line| line != Corner::NoReturn.line());
-        // A search that has not finished claims nothing that they could limit.
-        lines.retain(|line| doubt != Some(Doubt::Unfinished) || !line.starts_with("still open"));
-        lines
+        // A search that has not finished claims nothing that could be left open.
+        limits.retain(|limit| doubt != Some(Doubt::Unfinished) || limit.kind != LimitKind::StillOpen);
+        limits
     }
 }

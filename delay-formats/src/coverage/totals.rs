@@ -2,10 +2,12 @@
 
 use super::{Conditions, FaultReach, LiveOnlyReason};
 use crate::settings::splits::Splits;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Sums over all executions of one `Live`.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+/// Sums over all executions of one `Live`. The fields that only steer a running search are not saved.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
 pub struct Totals {
     /// Executions started, re-executions included.
     pub executions: u64,
@@ -19,9 +21,13 @@ pub struct Totals {
     pub corners: u32,
     /// The task that was running when the first execution was cut, and where it waited.
     pub still_running: Option<String>,
+    /// That task is the body of the test.
+    pub is_body_running: bool,
     /// The splits that the search lacked.
+    #[serde(skip)]
     pub lacks: Splits,
     /// The program calls `checkpoint`.
+    #[serde(skip)]
     pub has_checkpoints: bool,
     /// Wakes by code the engine does not control.
     pub foreign_wakes: u64,
@@ -60,7 +66,8 @@ pub struct Totals {
 }
 
 /// Copies of a task.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Alike {
     /// How many.
     pub count: u32,
@@ -89,6 +96,7 @@ impl Totals {
             reads_clock,
             corners,
             still_running,
+            is_body_running,
             lacks,
             has_checkpoints,
             foreign_wakes,
@@ -112,6 +120,7 @@ impl Totals {
         if let Some(inputs) = inputs {
             self.inputs.get_or_insert_default().add(inputs);
         }
+        self.is_body_running |= *is_body_running && self.still_running.is_none();
         self.executions += executions;
         self.steps += steps;
         self.merged_ops |= merged_ops;
@@ -176,7 +185,8 @@ impl Gap {
 }
 
 /// What a search noticed of inputs, by places in the code.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct InputTotals {
     /// Their branches cost no delays.
     pub are_free: bool,
@@ -211,7 +221,8 @@ impl InputTotals {
 }
 
 /// The size of a graph that was searched for fair loops.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct CycleSearchStats {
     /// Its states.
     pub states: u64,

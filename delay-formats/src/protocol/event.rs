@@ -4,9 +4,10 @@
 //! line, written at once and flushed, so that a killed process loses at most its last line; every number in a sentence for
 //! people was put there by the test, this side only prints.
 
-use super::{Covered, Reach, VERSION};
+use super::{Covered, Pin, Reach, Summary};
+use crate::report::Report;
 use serde::{Deserialize, Serialize};
-use std::{fmt, time::Duration};
+use std::time::Duration;
 
 /// A deadline is so many budgets and this long: a search may take two, and minimising and replays come on top.
 const DEADLINE_BUDGETS: u32 = 3;
@@ -122,7 +123,7 @@ pub struct Pairs {
 /// Which test began.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Started {
-    /// [`VERSION`] of the writer.
+    /// [`VERSION`](super::VERSION) of the writer.
     pub version: u32,
     /// libtest's name of the test.
     pub test: String,
@@ -137,6 +138,8 @@ pub struct Started {
 pub struct Terms {
     /// From this event on; none for no limit.
     pub deadline_ms: Option<u64>,
+    /// The time that the search may take, for the progress bar; none if the search has no fixed limit.
+    pub budget_ms: Option<u64>,
     /// Resident, of its process and all that this has started.
     pub memory_bytes: u64,
     /// Whether a finding is an expected failure.
@@ -155,6 +158,7 @@ impl Terms {
         Self {
             deadline_ms: deadline.as_millis().try_into().ok(),
             memory_bytes: memory.saturating_add((memory / 2).max(MEMORY_MARGIN_MIN)),
+            budget_ms: None,
             expects_failure: false,
             error_if_open: None,
             risk: None,
@@ -184,8 +188,8 @@ pub struct Progress {
 pub struct Finding {
     /// One line: the violated assertion.
     pub title: String,
-    /// The text for people: the schedule, the delays, the explorer.
-    pub report: String,
+    /// The violation, the schedule and the commands that replay and pin the trace.
+    pub report: Report,
     /// Where the trace was saved, if it could be.
     pub trace_path: Option<String>,
     /// The command that replays it; empty without a saved trace.
@@ -207,33 +211,6 @@ pub struct SetAside {
     pub replay: String,
 }
 
-/// A pinned trace.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Pin {
-    /// The snapshot's name.
-    pub name: String,
-    /// What became of it.
-    pub verdict: PinVerdict,
-    /// The snapshot's file.
-    pub path: String,
-}
-
-/// What became of a pinned trace.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum PinVerdict {
-    /// Nothing has failed. The pin was recorded as a pass, or a note says that the pin is [dormant](super::dormant_pin).
-    Passes,
-    /// Recorded as a failure. Its incident has happened again, and nothing has failed.
-    Fixed,
-    /// Replayed, and it still fails.
-    Fails,
-    /// The pin is [stale](super::stale_pin).
-    Diverged,
-    /// Written, waiting to be accepted.
-    Pending,
-}
-
 /// The outcome of a replay request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replayed {
@@ -243,8 +220,8 @@ pub struct Replayed {
     pub recorded: String,
     /// The verdict of the replay, one line; where it left the trace, if it did.
     pub seen: String,
-    /// The text for people: the event list.
-    pub report: String,
+    /// The events of the replay, and its failure if it has one.
+    pub report: Report,
 }
 
 /// How a replay compares with its trace.
@@ -266,9 +243,9 @@ pub struct Finished {
     pub verdict: Verdict,
     /// What was covered and why the search stopped, in one or several lines; all a person is promised.
     pub coverage: String,
-    /// The same in one plain line and at most two of advice; none if `coverage` is that already.
+    /// The same in short; none if `coverage` is short already.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub summary: Option<String>,
+    pub summary: Option<Summary>,
     /// Executions finished.
     pub executions: u64,
     /// Steps taken.
@@ -343,79 +320,37 @@ impl Envelope {
     }
 
     /// Reads one line. Refuses a `started` of another version.
-    pub fn from_line(line: &str) -> Result<Self, EventError> {
-        if let Ok(VersionedLine { version }) = serde_json::from_str(line)
-            && version != VERSION
-        {
-            return Err(EventError::Version(version));
-        }
-        serde_json::from_str(line).map_err(EventError::Json)
-    }
-}
-
-/// The part of `started` that every version has; no other event has the field.
-#[derive(Deserialize)]
-struct VersionedLine {
-    version: u32,
-}
-
-/// A line that is no event of this version.
-#[derive(Debug)]
-pub enum EventError {
-    /// Written by another version.
-    Version(u32),
-    /// Not an event.
-    Json(serde_json::Error),
-}
-
-impl fmt::Display for EventError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Version(found) => write!(
-                f,
-                "the test speaks protocol version {found}, this cargo-delay {VERSION}: use the cargo-delay and delay-test of \
-                 one release"
-            ),
-            Self::Json(error) => write!(f, "not an event of protocol version {VERSION}: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for EventError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Version(_) => None,
-            Self::Json(error) => Some(error),
-        }
+    pub fn from_line(line: &str) -> Result<Self, String> {
+        super::read(line).map_err(|why| format!("an event of the test {why}"))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::{
-        Shard,
-        covered::{Alike, Loops, Noticed, Shared, Stop, Stratum},
+    use crate::{
+        coverage::Coverage,
+        event::{self, Verb},
+        protocol::{PinState, Shard, VERSION},
+        report::Row,
+        settings::Settings,
+        verdict::Stop,
     };
 
     fn covered() -> Covered {
-        Covered {
-            settings: [("mode".to_owned(), "ses".to_owned())].into(),
-            shard: Shard::new(2, 4).unwrap(),
-            stop: Stop::Delays,
-            shared: Some(Shared { bound: 1, states: 2, transitions: 3, executions: 4, truncated: 0, frontier: 5 }),
-            loops: Some(Loops { states: 1, transitions: 2, unconfirmed: 0 }),
-            strata: vec![Stratum { delays: 1, samples: 9, exact: 8 }],
-            noticed: Noticed {
-                links: vec![("link from a".to_owned(), true)],
-                copies: Some(Alike { count: 3, apart: None }),
-                ..Noticed::default()
-            },
-            ..Covered::default()
-        }
+        let shard = Shard::new(2, 4).unwrap();
+        let coverage =
+            Coverage { cache_max: 4096, states: 2, ..Coverage::new(&Settings { shard, ..Settings::default() }) };
+        Covered::new(coverage, &Stop::Delays, [("mode".to_owned(), "ses".to_owned())].into())
     }
 
     fn one_of_each() -> Vec<Event> {
+        let send = event::Event {
+            step: 1,
+            process: "a".into(),
+            action: Verb::Sends.with("Vote").on("b"),
+            ..Default::default()
+        };
         vec![
             Event::Started(Started { version: VERSION, test: "a::b".into(), file: "a.rs".into(), line: 3 }),
             Event::Progress(Progress {
@@ -428,16 +363,16 @@ mod tests {
             }),
             Event::Finding(Finding {
                 title: "two leaders".into(),
-                report: "1 a sends\n2 \"b\" receives\n".into(),
+                report: vec![Row::verbatim("two leaders"), Row::Step(Box::new(send))].into(),
                 trace_path: None,
                 replay: "cargo delay replay x".into(),
             }),
-            Event::Pin(Pin { name: "n".into(), verdict: PinVerdict::Pending, path: "p".into() }),
+            Event::Pin(Pin { name: "n".into(), state: PinState::Stale { missing: "a ends".into() }, path: "p".into() }),
             Event::Replayed(Replayed {
                 outcome: ReplayOutcome::VerdictDiffers,
                 recorded: "fail".into(),
                 seen: "pass".into(),
-                report: String::new(),
+                report: Report::default(),
             }),
             Event::Warning { text: "no choice was met".into() },
             Event::Note { text: "resumes the saved search c".into() },
@@ -486,9 +421,9 @@ mod tests {
 
     #[test]
     fn another_version_is_named() {
-        let error = Envelope::from_line(r#"{"seq":0,"type":"started","version":9,"who":"x"}"#).unwrap_err();
-        assert!(error.to_string().starts_with("the test speaks protocol version 9, this cargo-delay 8"), "{error}");
-        assert!(matches!(Envelope::from_line("{\"seq\":0,\"ty"), Err(EventError::Json(_))));
+        let error = Envelope::from_line(r#"{"seq":0,"type":"started","version":1,"who":"x"}"#).unwrap_err();
+        assert!(error.starts_with("an event of the test has protocol version 1 instead of 9"), "{error}");
+        assert!(Envelope::from_line("{\"seq\":0,\"ty").unwrap_err().contains("is malformed"));
     }
 
     #[test]

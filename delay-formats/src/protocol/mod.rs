@@ -1,6 +1,6 @@
 //! What cargo-delay and a test binary say to each other: records in a link section, a request file, a file of events.
 //!
-//! Mirror types only: nothing here decides, and no other room's type crosses the process border.
+//! Reports, summaries and the states of pins cross as values, so the command never has to parse a sentence.
 //! `docs/design/protocol.md` has examples. Invariants: every message carries or is preceded by its version; a reader
 //! refuses a version it does not know instead of guessing; a change of any field is a new [`VERSION`], except for an
 //! optional field that an older reader may ignore, or that only a new option sets.
@@ -43,29 +43,33 @@
 //! `finding` for each violation and a `warning` for each gap in the recordings. `--report` saves the field `covered` of
 //! `finished`, which `cargo delay merge` reads.
 
-pub mod covered;
 mod emit;
 pub mod event;
+mod pin;
 pub mod reach;
 pub mod record;
 pub mod request;
-pub mod shard;
 
-pub use covered::Covered;
+pub use crate::{
+    coverage::{
+        Summary,
+        covered::{self, Covered},
+    },
+    overrides::{BEYOND_BOUND, INCONCLUSIVE, JOBS_MAX, Overrides},
+    settings::Shard,
+};
 pub use emit::Emitter;
 pub use event::{
-    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, EventError, Failing, Finding, Finished, Pairs, Pin, PinVerdict,
-    Progress, ReplayOutcome, Replayed, SetAside, Started, Terms, Verdict,
+    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, Failing, Finding, Finished, Pairs, Progress, ReplayOutcome,
+    Replayed, SetAside, Started, Terms, Verdict,
 };
+pub use pin::{Pin, PinState};
 pub use reach::{Reach, ReachedLine};
 pub use record::{Kind, Record, RecordError, TestRecord, parse_section};
-pub use request::{
-    BEYOND_BOUND, Command, Extent, INCONCLUSIVE, JOBS_MAX, MODES, Overrides, REDUCTIONS, Request, RequestError,
-};
-pub use shard::{Shard, ShardError};
+pub use request::{Command, Extent, Request};
 
 /// The version of requests and events. A record has its own, [`record::VERSION`], as it is read before anything runs.
-pub const VERSION: u32 = 8;
+pub const VERSION: u32 = 9;
 
 /// Names the JSON file with the [`Request`]. Without it a test runs by its attributes and its `DELAY_*` variables.
 pub const REQUEST_ENV: &str = "CARGO_DELAY_REQUEST";
@@ -78,6 +82,22 @@ pub const ATTACHED_ENV: &str = "CARGO_DELAY_ATTACHED";
 
 /// Holds the options with which the test was built, as words for a shell.
 pub const BUILD_ENV: &str = "CARGO_DELAY_BUILD";
+
+/// Reads a request or an event. The error completes a sentence about that message.
+fn read<T: serde::de::DeserializeOwned>(json: &str) -> Result<T, String> {
+    /// The field that requests and the event `started` have in every version.
+    #[derive(serde::Deserialize)]
+    struct Versioned {
+        version: u32,
+    }
+
+    match serde_json::from_str(json) {
+        Ok(Versioned { version }) if version != VERSION => Err(format!(
+            "has protocol version {version} instead of {VERSION}: use the cargo-delay and delay-test of one release"
+        )),
+        _ => serde_json::from_str(json).map_err(|error| format!("is malformed: {error}")),
+    }
+}
 
 /// A command to suggest to a person. Without the options of this build it would run another program, or none.
 pub fn suggested(words: &str) -> String {
@@ -93,26 +113,3 @@ pub fn quoted(word: &str) -> String {
         format!("'{}'", word.replace('\'', r"'\''"))
     }
 }
-
-/// The end of every [`missing_event`], by which the command tells that note from others.
-pub const NO_LONGER_HAPPENS: &str = "no longer happens";
-
-/// Why a pin is dormant or stale. `event` is the first event of the pin's incident that could not be staged.
-pub fn missing_event(event: &str) -> String {
-    format!("`{event}` {NO_LONGER_HAPPENS}")
-}
-
-/// The note about a pin whose incident cannot be staged, although the program still does most of what the pin has recorded.
-///
-/// A fix can have that effect, so no command changes or deletes such a pin.
-pub fn dormant_pin(path: &str, why: &str) -> String {
-    format!("the pin {path} is dormant: {why}\n  the pin is kept, in case a fix has removed that event")
-}
-
-/// The warning about a pin whose incident cannot be staged, because most of what the pin has recorded is gone.
-pub fn stale_pin(path: &str, why: &str) -> String {
-    format!("the pin {path}{STALE}{why}\n  `{}` removes it", suggested("pin --prune"))
-}
-
-/// The words by which `--strict` recognises [`stale_pin`], also in a saved report.
-pub const STALE: &str = " is stale: ";

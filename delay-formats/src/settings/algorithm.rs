@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 /// How the executions are visited. [`Algorithm`] has more choices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub enum Mode {
     /// Stratified exhaustive search, Figure 5.
     #[default]
@@ -17,6 +18,7 @@ pub enum Mode {
     /// instead of U.
     Ss,
     /// Exhaustive until its budget, then sampling from the frontier.
+    #[cfg_attr(feature = "results", serde(rename = "ses+ss"))]
     SesSs,
     /// A uniform choice at each step, as a baseline.
     Random,
@@ -52,12 +54,14 @@ impl Mode {
 /// search, they run each execution to `max_steps`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 #[non_exhaustive]
+#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub enum Algorithm {
     /// Stratified exhaustive search.
     Ses,
     /// Stratified sampling.
     Ss,
     /// Exhaustive search, then sampling from its frontier.
+    #[cfg_attr(feature = "results", serde(rename = "ses+ss"))]
     SesSs,
     /// A uniform choice at each step.
     Random,
@@ -66,6 +70,7 @@ pub enum Algorithm {
     /// Probabilistic concurrency testing, with depth 5 and an estimated number of steps.
     Pct,
     /// Probabilistic concurrency testing, with depth 5 and 5,000 steps.
+    #[cfg_attr(feature = "results", serde(rename = "pct-5000"))]
     Pct5000,
     /// Iterative preemption bounding with state caching.
     Pb,

@@ -68,6 +68,7 @@ pub struct Clocks {
 
 /// What a search takes for granted of the program. It begins anew with others when an execution shows them wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub struct Premises {
     /// When it is decided what becomes of a message.
     pub fates: Fates,
@@ -86,6 +87,7 @@ impl Premises {
 
 /// When it is decided what becomes of a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Default)]
+#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub enum Fates {
     /// When it is received: as late as possible, so that what nobody waits for is not decided.
     #[default]

@@ -5,7 +5,7 @@ mod error;
 mod execution;
 pub mod fault;
 mod search;
-mod shard;
+pub(crate) mod shard;
 pub mod splits;
 mod words;
 

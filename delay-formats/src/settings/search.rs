@@ -6,11 +6,13 @@ use std::time::Duration;
 
 /// What counts as visited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub enum Cache {
     /// The program state: the paper's.
     #[default]
     State,
     /// Program state and explorer state, with the fewest delays.
+    #[cfg_attr(feature = "results", serde(rename = "state+explorer"))]
     StateExplorer,
     /// Nothing: every execution is visited.
     Off,
@@ -33,12 +35,15 @@ impl Cache {
 
 /// How much of a fingerprint is kept of what was visited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub enum Fingerprints {
     /// 64 bits: 9 to 18 bytes a state, 1 GiB for a hundred million. Among a million states two share one with a probability of 3 in a hundred million.
     /// Among n states, the probability is at most n²/2⁶⁵.
     #[default]
+    #[cfg_attr(feature = "results", serde(rename = "64"))]
     Bits64,
     /// 128 bits, and twice the memory.
+    #[cfg_attr(feature = "results", serde(rename = "128"))]
     Bits128,
 }
 
@@ -58,6 +63,7 @@ impl Fingerprints {
 
 /// Which executions an exhaustive search leaves out because others stand for them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub enum Reduction {
     /// None for the order of their steps. A test that names no reduction differs: its search, if large, makes independent steps in one order.
     #[default]

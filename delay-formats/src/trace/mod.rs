@@ -5,8 +5,9 @@
 //!   decisions and what happened in people's names.
 //! - `parse(print(t)) == t` for every trace that keeps the invariants of its fields.
 
-pub mod action;
 mod error;
+mod events;
+pub mod incident;
 pub mod notes;
 pub mod pin;
 mod quote;
@@ -15,10 +16,9 @@ pub mod source;
 pub mod temporary;
 pub mod text;
 mod value;
-pub mod wording;
-pub mod wrap;
 
 use crate::{
+    event::Verb,
     settings::{
         Clocks, End, Granularity, Premises, Waiting,
         fault::{Faults, Time},
@@ -81,7 +81,12 @@ pub struct Trace {
 impl Trace {
     /// Its delays, as a report counts them. For an unchanged test, the number of a deviation is a kind and no count.
     pub fn delays_told(&self) -> u64 {
-        if self.explorer.starts_with("tokio ") { self.schedule.len() as u64 } else { self.delays }
+        if self.is_unchanged() { self.schedule.len() as u64 } else { self.delays }
+    }
+
+    /// Whether it is the trace of an unchanged test, which runs in the simulator.
+    pub fn is_unchanged(&self) -> bool {
+        self.explorer.starts_with("tokio ")
     }
 
     /// What its execution has to be watched for.
@@ -91,7 +96,9 @@ impl Trace {
 
     /// The names and values of its symbolic inputs.
     pub fn inputs(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.events.iter().filter_map(|line| action::input(&line.text))
+        // The result borrows from the text, and so cannot come from `Line::action`.
+        let start = Verb::HasInput.saved_form().split('{').next().unwrap_or_default();
+        self.events.iter().filter_map(move |line| line.text.strip_prefix(start)?.split_once(" = "))
     }
 }
 
@@ -161,7 +168,7 @@ pub struct Line {
     pub step: u64,
     /// The process.
     pub process: String,
-    /// What it did.
+    /// What the process did, in the saved form of its verb. [`Line::action`] reads this text.
     pub text: String,
 }
 

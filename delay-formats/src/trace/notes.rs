@@ -2,7 +2,11 @@
 //!
 //! Notes are a cache for diagrams. Their file is named after the whole text of the trace, so it cannot belong to another one.
 
-use super::{Trace, pin, text};
+use super::{Line, Trace, pin, text};
+use crate::{
+    event::{Action, Event, Mark},
+    report::{Report, Row},
+};
 use serde::{Deserialize, Serialize};
 use std::{
     fs,
@@ -12,12 +16,12 @@ use std::{
 /// The notes on one trace.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Notes {
-    /// The lines of the violation.
-    pub violation: Vec<String>,
+    /// What stands above the diagram: the violation, and perhaps the waits and the state of the disk.
+    pub head: Report,
     /// The task that moves at each deviation.
     pub chosen: Vec<String>,
     /// The events.
-    pub events: Vec<Note>,
+    pub events: Vec<Event>,
     /// In the order of their steps.
     pub monitors: Vec<MonitorState>,
     /// The deviations of an unchanged test, such as "1 fault and 2 delays".
@@ -29,51 +33,10 @@ pub struct Notes {
 /// The execution that a failing one is compared with.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Passing {
-    /// The lines that say how the two differ.
-    pub why: Vec<String>,
+    /// How the two executions differ.
+    pub why: Report,
     /// Its events.
-    pub events: Vec<Note>,
-}
-
-/// What is special about an event of an unchanged test.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Mark {
-    /// An injected fault.
-    Fault,
-    /// Any other deviation.
-    Delay,
-    /// The failing and the passing execution differ here.
-    Difference,
-}
-
-/// A connection to a real server.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Connection {
-    /// From 1.
-    pub number: u32,
-    /// The name of the server.
-    pub server: String,
-}
-
-/// An event.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Note {
-    /// Its step.
-    pub step: u64,
-    /// Its task.
-    pub process: String,
-    /// What happened.
-    pub text: String,
-    /// `file:line`.
-    pub place: Option<String>,
-    /// The step in which its message was sent.
-    pub sent: Option<u64>,
-    /// The source code at its places, each line after its `file:line`.
-    pub source: Option<String>,
-    /// The connection that carries its statement, or that the server closes.
-    pub connection: Option<Connection>,
-    /// Present if it stands out.
-    pub mark: Option<Mark>,
+    pub events: Vec<Event>,
 }
 
 /// A monitor after it was registered or has heard an event.
@@ -90,11 +53,17 @@ pub struct MonitorState {
 impl Notes {
     /// Only what the trace itself holds.
     pub fn bare(trace: &Trace) -> Self {
-        let note = |super::Line { step, process, text }| Note { step, process, text, ..Note::default() };
+        let event = |(line, action): (&Line, Action)| Event {
+            step: line.step,
+            process: line.process.clone(),
+            action,
+            mark: (trace.is_unchanged() && line.is_delay()).then_some(Mark::Delay),
+            ..Event::default()
+        };
         Self {
-            violation: trace.violation.clone(),
+            head: trace.violation.iter().map(Row::verbatim).collect::<Vec<_>>().into(),
             chosen: trace.schedule.iter().map(|deviation| deviation.process.clone()).collect(),
-            events: trace.events.iter().cloned().map(note).collect(),
+            events: trace.events.iter().zip(trace.actions()).map(event).collect(),
             monitors: Vec::new(),
             deviations: None,
             passing: None,

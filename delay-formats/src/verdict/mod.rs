@@ -2,6 +2,7 @@
 
 mod conclusion;
 mod forever;
+mod saved;
 mod stop;
 
 use crate::{settings::Premises, site::Site};
@@ -153,7 +154,7 @@ impl Violation {
             ["index out of bounds", "RefCell already", "called `Option::unwrap()`", "internal error:"];
         let is_slip = matches!(self, Self::Panic { message, place: Some(place), .. }
             if crate::site::is_our_file(place) && SLIPS.iter().any(|slip| message.starts_with(slip)));
-        (is_slip || crate::panics::is_bug(&self.to_string()))
+        (is_slip || crate::panics::is_bug(&self.saved()))
             .then(|| format!("this is a bug in delay, not in the test: {self}"))
     }
 
@@ -190,11 +191,6 @@ impl Violation {
         }
     }
 
-    /// Its text, by line.
-    pub fn lines(&self) -> Vec<String> {
-        self.to_string().lines().map(str::to_owned).collect()
-    }
-
     /// Whether a minimised execution shows the same failure: same kind, and same place or speaker.
     pub fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
@@ -211,80 +207,6 @@ impl Violation {
             _ => self.kind() == other.kind(),
         }
     }
-}
-
-impl fmt::Display for Violation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Panic { process, message, .. } => write!(f, "panic in {process}: {message}"),
-            Self::Error { message } => write!(f, "the test body returned an error: {message}"),
-            Self::Monitor { monitor, process, message } => {
-                write!(f, "monitor {monitor} on an event announced by {process}: {message}")
-            }
-            Self::Invariant { name, process, message } => {
-                write!(f, "invariant {name} does not hold after a step of {process}: {message}")
-            }
-            Self::Unhandled { process, state, message } => {
-                write!(f, "unhandled message: {process} in state {state:?} received {message}")
-            }
-            Self::Hot { monitor, since } => {
-                write!(f, "monitor {monitor} is still hot at the end: what is owed since step {since} has not happened")
-            }
-            Self::Lasso { monitor, start, length } => {
-                let steps = if *length == 1 { "one step leads".to_owned() } else { format!("{length} steps lead") };
-                write!(
-                    f,
-                    "monitor {monitor} can stay hot for ever: after step {start}, {steps} back to the same state, and to go around like that is fair"
-                )
-            }
-            Self::DeadEnd { at, monitor, waits } => {
-                let what = monitor.as_ref().map_or_else(
-                    || "the test body never returns".to_owned(),
-                    |name| format!("monitor {name} stays hot"),
-                );
-                write!(
-                    f,
-                    "dead end: after step {} there is no way back: {what}, in every fair random walk from there",
-                    at.step
-                )?;
-                write_waits(f, waits)
-            }
-            Self::Temperature { monitor, since, most } => write!(
-                f,
-                "monitor {monitor} has been hot since step {since}, for more than {most} choices (temperature): a heuristic, which holds if the program needs fewer choices than that"
-            ),
-            Self::Deadlock { waits } => {
-                write!(f, "deadlock: the test body has not returned and nothing can happen any more")?;
-                write_waits(f, waits)
-            }
-            Self::Waiting { waits } => {
-                write!(f, "left waiting at the end")?;
-                write_waits(f, waits)
-            }
-            Self::Uncontrolled { process } => write!(
-                f,
-                "{process} waits for something delay does not control (a std thread, a real socket, a channel of another crate), and nothing woke it: use the types of `delay` there"
-            ),
-            Self::Spinning { process } => {
-                write!(
-                    f,
-                    "{process} keeps waking itself without any controlled op: use `delay::task::yield_now()` there"
-                )
-            }
-            Self::Stuck { process } => write!(f, "{process} spins or blocks in code that delay does not control"),
-            Self::Undecided { monitor, message } => write!(f, "monitor {monitor} cannot decide: {message}"),
-            Self::Premises(premises) => write!(f, "the search needs {premises:?}"),
-            Self::Refused { message } | Self::Unmodelled { what: message } => f.write_str(message),
-        }
-    }
-}
-
-fn write_waits(f: &mut fmt::Formatter<'_>, waits: &[Wait]) -> fmt::Result {
-    for wait in waits {
-        let what = if wait.ops.is_empty() { "ever".to_owned() } else { wait.ops.join(" or ") };
-        write!(f, "\n  {} waits for {what}", wait.process)?;
-    }
-    Ok(())
 }
 
 /// A re-execution that did not do what the program did before.

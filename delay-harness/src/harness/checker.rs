@@ -527,8 +527,7 @@ pub(super) fn check<'b>(
 }
 
 fn replay<'b>(checker: &Checker, trace: &Trace, body: &'b Body<'b>) -> Trace {
-    // An expected failure is not explained, which would take many more runs.
-    by_itself(&checker.expect(Expect::Fail), None, body, Work::Replay(trace), |session, explorer| {
+    by_itself(checker, None, body, Work::Replay(trace), |session, explorer| {
         session.replay(explorer, trace, &Shown::No).trace
     })
 }

@@ -8,14 +8,14 @@ use delay_core::live::Options;
 use delay_explorers::search::strategies::Parts;
 use delay_formats::{
     limits,
-    protocol::{BEYOND_BOUND, ErrorKind, INCONCLUSIVE, Overrides, REDUCTIONS},
+    overrides::{REPLAY_ENV, STOP_AT_ENV, variable},
+    protocol::{BEYOND_BOUND, ErrorKind, INCONCLUSIVE, Overrides},
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
         Panics, Plan, Reduction, Settings, Shard, Waiting, either,
         fault::{Faults, Time},
         splits::Splits,
     },
-    variables,
 };
 use std::{env, num::NonZeroU64, str::FromStr, thread, time::Duration};
 
@@ -233,7 +233,8 @@ pub(super) struct Resolved {
 impl Resolved {
     /// Without overrides but for the run's limit on memory, which holds for every check.
     pub(super) fn as_written(explorer: &str, config: Config) -> Result<Self, ConfigError> {
-        let (run_memory, processes) = (variables::MAX_MEMORY.read()?, processes());
+        let memory = Overrides::default().or_variables(|name| variable(name).filter(|_| name == "DELAY_MAX_MEMORY"))?;
+        let (run_memory, processes) = (memory.max_memory, processes());
         Ok(Self {
             explorer: explorer.to_owned(),
             config,
@@ -248,18 +249,17 @@ impl Resolved {
     ///
     /// # Errors
     /// A variable or flag with a value that cannot be, with what is allowed.
-    pub(super) fn new(config: Config, overrides: &Overrides) -> Result<Self, ConfigError> {
+    pub(super) fn new(config: Config, flags: &Overrides) -> Result<Self, ConfigError> {
+        let overrides = &flags.clone().or_variables(variable)?;
         let mut resolved = Self::as_written(config.explorer, config)?;
-        let variables = Overrides { processes: processes(), ..variables::read_all()? };
-        resolved.apply(&variables)?;
         resolved.apply(overrides)?;
-        let level = overrides.inconclusive.as_deref().or(variables.inconclusive.as_deref());
+        let level = overrides.inconclusive.as_deref();
         resolved.config.inconclusive = config.inconclusive.or(level.map(str::parse).transpose()?);
         if config.beyond_bound == BeyondBound::Off {
             resolved.config.beyond_bound = BeyondBound::Off;
         }
         resolved.accepted_findings.clone_from(&overrides.accepted_findings);
-        resolved.place = place(&variables, overrides)?;
+        resolved.place = place(overrides)?;
         Ok(resolved)
     }
 
@@ -272,12 +272,10 @@ impl Resolved {
             self.explorer.clone_from(explorer);
         }
         if let Some(mode) = mode {
-            (config.mode, config.plan.samples) = (mode.parse()?, false);
+            (config.mode, config.plan.samples) = (*mode, false);
         }
         if let Some(reduction) = reduction {
-            let known = Reduction::ALL.into_iter().find(|known| known.name() == reduction);
-            config.reduction = known.ok_or_else(|| ConfigError::new("reduction", reduction, &either(&REDUCTIONS)))?;
-            config.plan.movers = false;
+            (config.reduction, config.plan.movers) = (*reduction, false);
         }
         if let Some(level) = overrides.beyond_bound.as_deref() {
             config.beyond_bound = level.parse()?;
@@ -291,18 +289,14 @@ impl Resolved {
         config.max_cache = max_cache.or(config.max_cache);
         self.run_memory = max_memory.or(self.run_memory);
         self.processes = processes.or(self.processes);
-        if let Some(bits) = fingerprints {
-            let known = Fingerprints::ALL.into_iter().find(|known| known.bits() == *bits);
-            config.fingerprints =
-                known.ok_or_else(|| ConfigError::new("fingerprints", &bits.to_string(), "64 or 128"))?;
-        }
+        config.fingerprints = fingerprints.unwrap_or(config.fingerprints);
         if let Some(steps) = max_steps {
             let steps = u32::try_from(*steps).ok().filter(|steps| *steps > 0);
             config.max_steps =
                 steps.ok_or_else(|| ConfigError::new("max_steps", "0 or too large", "1 to 4294967295"))?;
         }
         config.jobs = jobs.unwrap_or(config.jobs);
-        config.shard = shard.map_or(config.shard, Shard::from);
+        config.shard = shard.unwrap_or(config.shard);
         Ok(())
     }
 
@@ -369,11 +363,11 @@ impl Resolved {
     }
 }
 
-/// Where a search is saved, and how often; what the command line says comes first.
-fn place(variables: &Overrides, overrides: &Overrides) -> Result<Option<Place>, ConfigError> {
-    let every = overrides.checkpoint_every_ms.or(variables.checkpoint_every_ms).map(Duration::from_millis);
-    let is_resumed = overrides.resume.or(variables.resume).unwrap_or(false);
-    let Some(directory) = overrides.checkpoint.as_ref().or(variables.checkpoint.as_ref()) else {
+/// Where a search is saved, and how often.
+fn place(overrides: &Overrides) -> Result<Option<Place>, ConfigError> {
+    let every = overrides.checkpoint_every_ms.map(Duration::from_millis);
+    let is_resumed = overrides.resume.unwrap_or(false);
+    let Some(directory) = &overrides.checkpoint else {
         let alone = if is_resumed { Some("DELAY_RESUME") } else { every.map(|_| "DELAY_CHECKPOINT_EVERY") };
         let where_it_is = "name its directory (--checkpoint, DELAY_CHECKPOINT)";
         return match alone {
@@ -388,48 +382,18 @@ fn place(variables: &Overrides, overrides: &Overrides) -> Result<Option<Place>, 
     }))
 }
 
-/// The variables that work without the command line tool. Each one stands for the flag of its name, or has a comment,
-/// which the book's reference copies.
-const VARIABLES: [&str; 21] = [
-    "DELAY_EXPLORER",
-    "DELAY_MODE",
-    "DELAY_REDUCTION",
-    "DELAY_MAX_DELAYS",
-    "DELAY_SEED",
-    "DELAY_BUDGET",
-    "DELAY_SAMPLES",
-    "DELAY_MAX_STATES",
-    "DELAY_MAX_CACHE",
-    "DELAY_MAX_MEMORY",
-    "DELAY_FINGERPRINTS",
-    "DELAY_MAX_STEPS",
-    // Like `--jobs`, for delay tests. It can be at most 1,024.
-    "DELAY_JOBS",
-    // Replays the trace at this path instead of searching. With `last`, each test replays its last saved failure.
-    "DELAY_REPLAY",
-    // Like `--stop-at`, for the trace that `DELAY_REPLAY` names.
-    "DELAY_STOP_AT",
-    "DELAY_SHARD",
-    "DELAY_CHECKPOINT",
-    "DELAY_CHECKPOINT_EVERY",
-    // With `1`, like `--resume`.
-    "DELAY_RESUME",
-    "DELAY_INCONCLUSIVE",
-    // `warn`, `deny` or `off`, like the attribute's key `beyond_bound`.
-    "DELAY_BEYOND_BOUND",
-];
-
 /// Names of set `DELAY_*` variables that mean nothing.
 pub(super) fn unknown_variables() -> Vec<String> {
     let names = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-    let unknown = names.filter(|name| name.starts_with("DELAY_") && !VARIABLES.contains(&name.as_str()));
+    let is_known = |name: &str| Overrides::VARIABLES.contains(&name) || [REPLAY_ENV, STOP_AT_ENV].contains(&name);
+    let unknown = names.filter(|name| name.starts_with("DELAY_") && !is_known(name));
     let mut unknown: Vec<String> = unknown.collect();
     unknown.sort();
     unknown
 }
 
 fn processes() -> Option<u32> {
-    variables::text("NEXTEST").map(|_| nextest_processes(variables::text("NEXTEST_TEST_THREADS").as_deref()))
+    variable("NEXTEST").map(|_| nextest_processes(variable("NEXTEST_TEST_THREADS").as_deref()))
 }
 
 /// How many tests nextest runs at a time. A negative number counts back from the number of cores, which is its default.
@@ -442,21 +406,18 @@ fn nextest_processes(test_threads: Option<&str>) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use delay_formats::protocol::MODES;
 
     #[test]
     fn a_flag_wins_over_the_attribute() {
-        let overrides = Overrides { mode: Some("ss".to_owned()), max_delays: Some(7), ..Overrides::default() };
+        let overrides = Overrides { mode: Some(Algorithm::Ss), max_delays: Some(7), ..Overrides::default() };
         let resolved = Resolved::new(Config { max_delays: Some(3), ..Config::DEFAULT }, &overrides);
         let config = resolved.map(|resolved| resolved.config).ok();
         assert_eq!(config.map(|config| (config.mode, config.max_delays)), Some((Algorithm::Ss, Some(7))));
-        let bad = Overrides { mode: Some("dfs".to_owned()), ..Overrides::default() };
-        let error = Resolved::new(Config::DEFAULT, &bad).err().map(|error| error.to_string());
-        assert_eq!(
-            error.as_deref(),
-            Some(
-                "mode is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\", \"random\", \"irs\", \"pct\", \"pct-5000\", \"pb\", \"pos\", \"pctcp\", \"urw\", \"surw\", \"sparse\", \"portfolio\" or \"concolic\""
-            )
+        let error =
+            Overrides::default().or_variables(|name| (name == "DELAY_MODE").then(|| "dfs".to_owned())).unwrap_err();
+        assert!(
+            error.to_string().starts_with("DELAY_MODE is \"dfs\", expected \"ses\", \"ss\", \"ses+ss\", "),
+            "{error}"
         );
     }
 
@@ -469,12 +430,6 @@ mod tests {
             "`checkpoint` has no meaning in mode \"pb\": it cannot be saved"
         );
         assert!(resolve(Algorithm::Portfolio).is_err() && resolve(Algorithm::Pct).is_ok());
-    }
-
-    #[test]
-    fn a_variable_takes_what_its_flag_takes() {
-        assert_eq!(MODES.map(|name| name.parse::<Algorithm>().unwrap()), Algorithm::ALL);
-        assert_eq!(REDUCTIONS, Reduction::ALL.map(Reduction::name));
     }
 
     #[test]

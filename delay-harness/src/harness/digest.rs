@@ -2,7 +2,7 @@
 
 use super::{
     places::{Places, is_own, short},
-    schedule::{Table, hanging},
+    schedule,
     sentences::{Sentences, sentence},
 };
 use crate::replay::{
@@ -11,7 +11,7 @@ use crate::replay::{
 };
 use delay_formats::{
     coverage::count,
-    trace::action::Action,
+    report::{Report, Row},
     verdict::{Goal, Violation, place},
 };
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
@@ -29,17 +29,18 @@ const EVENTS_MIN: usize = 10;
 pub(super) struct Digest<'s> {
     story: &'s Story,
     highlights: Vec<usize>,
+    columns: usize,
     pub(super) sentences: Sentences,
 }
 
 impl<'s> Digest<'s> {
     pub(super) fn of(story: &'s Story, columns: usize) -> Self {
-        let sentences = Sentences { places: Places::brief(story, columns), columns };
-        Self { story, highlights: story.highlights(is_own), sentences }
+        let sentences = Sentences { places: Places::brief(story, columns) };
+        Self { story, highlights: story.highlights(is_own), columns, sentences }
     }
 
     /// The list of deviations. If there are too many, faults and long stalls are preferred.
-    pub(super) fn deviations(&self) -> String {
+    pub(super) fn deviations(&self) -> Vec<Row> {
         let mut listed: Vec<&Deviation> = self.story.deviations.iter().collect();
         listed.sort_by_key(|deviation| match &deviation.kind {
             Kind::Fault(_) | Kind::Recovery(_) => Reverse(Duration::MAX),
@@ -48,18 +49,21 @@ impl<'s> Digest<'s> {
         });
         let others = listed.split_off(listed.len().min(DEVIATIONS_MAX));
         listed.sort_by_key(|deviation| deviation.step);
-        let mut text = match self.story.deviations.len() {
-            0 => return String::new(),
-            all => format!("\n{} from the default schedule:\n", count(all as u64, "deviation")),
+        let mut rows = match self.story.deviations.len() {
+            0 => return Vec::new(),
+            all => vec![
+                Row::BLANK,
+                Row::verbatim(format!("{} from the default schedule:", count(all as u64, "deviation"))),
+            ],
         };
         for deviation in listed {
             let (kind, what) = self.describe(deviation);
-            text.push_str(&self.sentences.item(&format!("{kind} in step {}: {what}", deviation.step)));
+            rows.push(self.sentences.item(&format!("{kind} in step {}: {what}", deviation.step)));
         }
         if !others.is_empty() {
-            text.extend(["  and ", &others.len().to_string(), " more\n"]);
+            rows.push(Row::Item(format!("and {} more", others.len())));
         }
-        text
+        rows
     }
 
     fn describe(&self, deviation: &Deviation) -> (&'static str, String) {
@@ -83,11 +87,11 @@ impl<'s> Digest<'s> {
     }
 
     /// What the tasks that are involved in the failure wait for, those that have waited longest first.
-    pub(super) fn waits(&self) -> String {
+    pub(super) fn waits(&self) -> Vec<Row> {
         let Story { events, waits, violation, .. } = self.story;
         // Many tasks announce something that has no part in the failure.
         let involving =
-            self.highlights.iter().map(|at| &events[*at]).filter(|event| event.action() != Action::Announces);
+            self.highlights.iter().map(|at| &events[*at]).filter(|event| !event.action.verb.is_announcement());
         let rank = |process: &str| involving.clone().take(INVOLVING_EVENTS).position(|event| event.process == process);
         // A body that hangs may wait for a task that has no part in the last events.
         let is_hang = matches!(violation, Some(Violation::DeadEnd { at, .. }) if at.goal == Goal::Body);
@@ -97,18 +101,19 @@ impl<'s> Digest<'s> {
     }
 
     /// The most important events in about so many lines, in the order in which they happen.
-    pub(super) fn schedule(&self, lines: usize) -> String {
-        let Sentences { places, columns } = &self.sentences;
+    pub(super) fn schedule(&self, lines: usize) -> Vec<Row> {
+        let places = &self.sentences.places;
         let table = |shown: usize| {
             let shown: BTreeSet<usize> = self.highlights.iter().copied().take(shown).collect();
-            let rows = Table::of_events(self.story, &shown, places, *columns).rows(&shown);
+            let mut rows: Vec<Row> = shown.iter().map(|at| schedule::row(self.story, *at, places)).collect();
             let mut notes = vec![format!("{} of {}", shown.len(), count(self.story.events.len() as u64, "event"))];
             notes.push("`cargo delay show` has all".to_owned());
             notes.extend(shown.iter().any(|at| self.story.chain.contains(at)).then(|| "> marks causes".to_owned()));
             notes.extend(places.legend());
-            rows + &hanging("(", &(notes.join("; ") + ")"), *columns)
+            rows.push(Row::sentence("(", notes.join("; ") + ")"));
+            Report { rows, columns: Some(self.columns) }
         };
         let counts = (EVENTS_MIN + 1..=self.highlights.len().min(lines)).rev();
-        counts.map(table).find(|text| text.lines().count() <= lines).unwrap_or_else(|| table(EVENTS_MIN))
+        counts.map(table).find(|report| report.height() <= lines).unwrap_or_else(|| table(EVENTS_MIN)).rows
     }
 }

@@ -1,16 +1,18 @@
-//! The text a person reads when a test fails.
+//! The report that a person reads when a test fails.
 
 use super::{
     digest::Digest,
-    places::Places,
-    schedule::{Table, hanging},
+    schedule,
     sentences::{Sentences, waits},
     session::Failure,
 };
 use crate::replay::story::{Story, TURNS_MAX};
 use delay_core::live::event::Event;
-use delay_formats::{coverage::count, verdict::Violation};
-use std::fmt::Write as _;
+use delay_formats::{
+    coverage::count,
+    report::{Report, Row},
+    verdict::Violation,
+};
 
 /// A report shows all events if it then has at most so many lines. With the commands below it, that makes 60.
 const LINES_MAX: usize = 57;
@@ -33,11 +35,11 @@ pub fn title(failure: &Failure) -> String {
 
 /// The whole report. `how` says how it was found, `replay` how to see it again.
 pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
-    report_within(usize::MAX, failure, how, replay)
+    report_within(usize::MAX, failure, how, replay).to_string()
 }
 
 /// The report for a screen that is `columns` wide. The user's message and commands stay whole.
-pub fn report_within(columns: usize, failure: &Failure, how: &str, replay: Option<&str>) -> String {
+pub fn report_within(columns: usize, failure: &Failure, how: &str, replay: Option<&str>) -> Report {
     let Failure { story, trace, .. } = failure;
     let size = format!(
         "{} and {} of explorer \"{}\" (seed {}); {how}",
@@ -46,63 +48,66 @@ pub fn report_within(columns: usize, failure: &Failure, how: &str, replay: Optio
         trace.explorer,
         trace.seed
     );
-    let (head, size) = (head(failure, columns), format!("\n{}", hanging("schedule: ", &size, columns)));
-    let note = note(failure).map(|note| format!("\n{}", hanging("note: ", &note, columns))).unwrap_or_default();
-    let end = |sentences: &Sentences, waits: String| {
-        let afterwards = sentences.afterwards(story) + &waits;
-        [sentences.why(story).as_str(), if afterwards.is_empty() { "" } else { "\n" }, &afterwards, &note].concat()
+    let report = |parts: &[&[Row]]| Report { rows: parts.concat(), columns: Some(columns) };
+    let (head, size) = (head(failure), paragraph([Row::sentence("schedule: ", size)]));
+    let note = paragraph(note(failure).map(|note| Row::sentence("note: ", note)));
+    let end = |sentences: &Sentences, waits: Vec<Row>| {
+        [sentences.why(story), paragraph([sentences.afterwards(story), waits].concat()), note.clone()].concat()
     };
-    let replay = replay.map(|replay| format!("\nreplay it with: {replay}\n")).unwrap_or_default();
-    let room = LINES_MAX - head.lines().count().min(HEAD_LINES);
+    let replay = paragraph(replay.map(|replay| Row::verbatim(format!("replay it with: {replay}"))));
+    let room = LINES_MAX - report(&[&head]).height().min(HEAD_LINES);
     if story.events.len() <= EVENTS_MAX && story.turns.len() <= TURNS_MAX || story.events.len() <= FEW_EVENTS {
-        let sentences = Sentences { places: Places::default(), columns };
+        let sentences = Sentences::default();
         let is_dead_end = matches!(violation(failure), Violation::DeadEnd { .. });
         let waits = sentences.blocked(story.waits.iter().filter(|_| is_dead_end));
-        let legend =
-            if story.chain.is_empty() { "" } else { "(> marks the chain of causes that ends in the failure)\n" };
-        let events = Table::of(story, columns).folded();
-        let whole = [&sentences.stall(story), &size, &events, legend, &end(&sentences, waits)].concat();
-        if whole.lines().count() <= room || story.events.len() <= FEW_EVENTS {
-            return head + &whole + &replay;
+        let mut events = schedule::folded(story);
+        events.extend(
+            story.chain.first().map(|_| Row::verbatim("(> marks the chain of causes that ends in the failure)")),
+        );
+        let whole = report(&[&sentences.stall(story), &size, &events, &end(&sentences, waits)]);
+        if whole.height() <= room || story.events.len() <= FEW_EVENTS {
+            return report(&[&head, &whole.rows, &replay]);
         }
     }
     let digest = Digest::of(story, columns);
-    let (lead, end) = (digest.deviations() + &size, end(&digest.sentences, digest.waits()));
-    let events = digest.schedule(room.saturating_sub(lead.lines().count() + end.lines().count()));
-    [head, lead, events, end, replay].concat()
+    let (lead, end) = ([digest.deviations(), size].concat(), end(&digest.sentences, digest.waits()));
+    let events = digest.schedule(room.saturating_sub(report(&[&lead, &end]).height()));
+    report(&[&head, &lead, &events, &end, &replay])
+}
+
+/// The `rows` after an empty line, or nothing if there are none.
+fn paragraph(rows: impl IntoIterator<Item = Row>) -> Vec<Row> {
+    let mut rows = rows.into_iter().peekable();
+    rows.peek().map(|_| Row::BLANK).into_iter().chain(rows).collect()
 }
 
 /// The events of a replay that has not failed.
-pub(super) fn passing_schedule(story: &Story, columns: usize) -> String {
-    let whole = (story.events.len() <= EVENTS_MAX).then(|| Table::of(story, columns).folded());
+pub(super) fn passing_schedule(story: &Story, columns: usize) -> Report {
+    let report = |rows| Report { rows, columns: Some(columns) };
+    let whole = (story.events.len() <= EVENTS_MAX).then(|| report(schedule::folded(story)));
     whole
-        .filter(|whole| whole.lines().count() <= LINES_MAX)
-        .unwrap_or_else(|| Digest::of(story, columns).schedule(LINES_MAX))
+        .filter(|whole| whole.height() <= LINES_MAX)
+        .unwrap_or_else(|| report(Digest::of(story, columns).schedule(LINES_MAX)))
 }
 
 /// What was violated, where, and with which inputs.
-fn head(failure: &Failure, columns: usize) -> String {
-    let mut text = String::new();
-    match violation(failure) {
-        Violation::Deadlock { waits } | Violation::Waiting { waits } | Violation::DeadEnd { waits, .. } => {
-            let _ = writeln!(text, "{}", title(failure));
-            text.extend(self::waits(waits).lines().map(|line| hanging("  ", line.trim_start(), columns)));
+fn head(failure: &Failure) -> Vec<Row> {
+    let mut rows = match violation(failure) {
+        Violation::Deadlock { waits: all }
+        | Violation::Waiting { waits: all }
+        | Violation::DeadEnd { waits: all, .. } => {
+            let waits = all.iter().map(|wait| Row::sentence("  ", waits(wait)));
+            [Row::verbatim(title(failure))].into_iter().chain(waits).collect()
         }
-        violation => {
-            let _ = writeln!(text, "{violation}");
-        }
-    }
+        violation => vec![Row::verbatim(violation.to_string())],
+    };
     if let Violation::Panic { place: Some(place), .. } = &failure.violation {
-        let _ = writeln!(text, "  at {place}");
+        rows.push(Row::verbatim(format!("  at {place}")));
     }
-    if let Some(explanation) = &failure.story.explanation {
-        let _ = writeln!(text, "\n{}", explanation.trim_end());
-    }
+    rows.extend(paragraph(failure.story.explanation.as_ref().map(Row::verbatim)));
     let inputs: Vec<String> = failure.trace.inputs().map(|(name, value)| format!("{name} = {value}")).collect();
-    if !inputs.is_empty() {
-        text.extend(["\n", &hanging("inputs: ", &inputs.join(", "), columns)]);
-    }
-    text
+    rows.extend(paragraph((!inputs.is_empty()).then(|| Row::sentence("inputs: ", inputs.join(", ")))));
+    rows
 }
 
 /// What the failure may be due to, if the program is right.

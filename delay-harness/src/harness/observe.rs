@@ -65,7 +65,12 @@ fn answer(emitter: &Emitter, make: fn() -> Observer) -> (VerdictEvent, String) {
         Err(unreadable) => return error(ErrorKind::Invalid, unreadable.to_string()),
     };
     for (title, report) in checked.findings() {
-        emitter.send(Event::Finding(Finding { title, report, trace_path: None, replay: String::new() }));
+        emitter.send(Event::Finding(Finding {
+            title,
+            report: report.as_str().into(),
+            trace_path: None,
+            replay: String::new(),
+        }));
     }
     for text in checked.warnings() {
         emitter.send(Event::Warning { text });

@@ -5,7 +5,10 @@
 
 use super::{config::Config, report::Report};
 use delay_explorers::search::budget::Budget;
-use delay_formats::{variables, verdict::Stop};
+use delay_formats::{
+    overrides::{Overrides, variable},
+    verdict::Stop,
+};
 use std::time::Duration;
 
 /// Ends a search that lacks a count. No passing test comes near it.
@@ -33,8 +36,11 @@ impl Config {
 
     /// The same with the seed of `DELAY_SEED`, unless the test has changed the default seed.
     pub(super) fn reseeded(self) -> Self {
-        let seed = variables::SEED.read_unless((self.seed != Self::DEFAULT.seed).then_some(self.seed));
-        Self { seed: seed.unwrap_or_else(|error| panic!("{error}")).unwrap_or(self.seed), ..self }
+        let own = Overrides { seed: (self.seed != Self::DEFAULT.seed).then_some(self.seed), ..Overrides::default() };
+        Self {
+            seed: own.or_variables(variable).unwrap_or_else(|error| panic!("{error}")).seed.unwrap_or(self.seed),
+            ..self
+        }
     }
 
     fn is_timed(&self) -> bool {

@@ -2,6 +2,7 @@
 
 use crate::replay::story::Story;
 use delay_core::live::event::Event;
+use delay_formats::event;
 use std::{collections::BTreeMap, ffi::OsStr, path::Path};
 
 /// Shortens the places in one source file. By default it changes nothing.
@@ -27,6 +28,15 @@ impl Places {
         let Some(file) = self.file else { return text.to_owned() };
         let forms = [file, short(file), name(file)];
         forms.into_iter().fold(text.to_owned(), |text, form| text.replace(&format!("{form}:"), "line "))
+    }
+
+    /// The same for all parts of an event. The names of tasks and objects can contain places too.
+    pub(super) fn shorten_event(&self, mut event: event::Event) -> event::Event {
+        let event::Action { value, object, peer, remark, .. } = &mut event.action;
+        for text in [&mut event.process, value, object, peer, remark].into_iter().chain(&mut event.place) {
+            *text = self.shorten(text);
+        }
+        event
     }
 
     /// Says which file that is.

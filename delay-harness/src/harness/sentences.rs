@@ -1,9 +1,6 @@
 //! The parts of a report that are sentences about single events and waits.
 
-use super::{
-    places::{Places, short},
-    schedule::hanging,
-};
+use super::places::{Places, short};
 use crate::replay::{
     afterwards::Blocked,
     deviations::Kind,
@@ -13,94 +10,94 @@ use crate::replay::{
 use delay_core::live::event::Event;
 use delay_formats::{
     coverage::count,
+    report::Row,
     site::is_our_file,
-    trace::action::first_line,
     verdict::{Wait, place},
 };
 
-/// Writes sentences for a screen of some width.
+/// Makes rows whose places are shortened alike.
+#[derive(Default)]
 pub(super) struct Sentences {
     pub(super) places: Places,
-    pub(super) columns: usize,
 }
 
 impl Sentences {
     /// One entry of a list.
-    pub(super) fn item(&self, text: &str) -> String {
-        let wrapped = self.labelled("    ", text);
-        wrapped.strip_prefix("  ").unwrap_or(&wrapped).to_owned()
+    pub(super) fn item(&self, text: &str) -> Row {
+        Row::Item(self.places.shorten(text))
     }
 
-    fn labelled(&self, label: &str, text: &str) -> String {
-        hanging(label, &self.places.shorten(text), self.columns)
+    fn labelled(&self, label: &str, text: &str) -> Row {
+        Row::sentence(label, self.places.shorten(text))
     }
 
     /// The longest stall, if time passes more than once in it.
-    pub(super) fn stall(&self, story: &Story) -> String {
+    pub(super) fn stall(&self, story: &Story) -> Vec<Row> {
         let stalls = story.deviations.iter().filter_map(|deviation| match &deviation.kind {
             Kind::Pause(stall) if stall.is_long => Some(stall),
             _ => None,
         });
-        let Some(stall) = stalls.max_by_key(|stall| stall.lasts) else { return String::new() };
+        let Some(stall) = stalls.max_by_key(|stall| stall.lasts) else { return Vec::new() };
         let what = format!("{} stands still for {:?} while the others go on", stall.process, stall.lasts);
-        let mut text = format!("\n{}", self.labelled("stall: ", &what));
+        let mut rows = vec![Row::BLANK, self.labelled("stall: ", &what)];
         for (label, at) in [("  after:   ", stall.after), ("  before:  ", stall.before)] {
-            text.extend(at.map(|at| self.labelled(label, &numbered(&story.events[at]))));
+            rows.extend(at.map(|at| self.labelled(label, &numbered(&story.events[at]))));
         }
-        text
+        rows
     }
 
     /// The decision to blame.
-    pub(super) fn why(&self, story: &Story) -> String {
+    pub(super) fn why(&self, story: &Story) -> Vec<Row> {
+        let why = |text: &str| vec![Row::BLANK, Row::verbatim(format!("why: {text}"))];
         let Some(Neighbour { step, difference, ending, .. }) = &story.nearest else {
             // If the failure needs a deviation, the script alone is not to blame.
             if let Some(at) = story.scripted_faults().last().filter(|_| story.turns.is_empty()) {
-                let why = "\nwhy: the test scripts this fault, and no other order of tasks was found to pass\n";
-                return why.to_owned() + &self.item(&numbered(&story.events[at]));
+                let mut rows = why("the test scripts this fault, and no other order of tasks was found to pass");
+                rows.push(self.item(&numbered(&story.events[at])));
+                return rows;
             }
             let failing = count(story.failing.into(), "nearby execution");
-            let text = format!("\nwhy: no single decision was found to blame; {failing} failed too\n");
-            return if story.failing > 0 { text } else { String::new() };
+            let text = format!("no single decision was found to blame; {failing} failed too");
+            return if story.failing > 0 { why(&text) } else { Vec::new() };
         };
         let outcome = match ending {
             Ending::Cut(steps) => format!("runs {} without failing", count(*steps as u64, "step")),
             _ => "passes".to_owned(),
         };
-        let mut text = format!("\nwhy: the test {outcome} if step {step} goes differently\n");
+        let mut rows = why(&format!("the test {outcome} if step {step} goes differently"));
         for (label, event) in ["  here:     ", "  instead:  "].into_iter().zip(difference.iter().flatten()) {
             let later = if event.step == *step { String::new() } else { format!("in step {}, ", event.step) };
-            text.push_str(&self.labelled(label, &(later + &sentence(event))));
+            rows.push(self.labelled(label, &(later + &sentence(event))));
         }
-        text
+        rows
     }
 
     /// What follows a dead end.
-    pub(super) fn afterwards(&self, story: &Story) -> String {
-        let mut text = String::new();
-        for (heading, events) in [("next:\n", &story.consequences), ("then this goes on for ever:\n", &story.round)] {
-            text.extend((!events.is_empty()).then_some(heading));
-            text.extend(events.iter().map(|event| self.item(&sentence(event))));
-        }
-        text
+    pub(super) fn afterwards(&self, story: &Story) -> Vec<Row> {
+        let lists = [("next:", &story.consequences), ("then this goes on for ever:", &story.round)];
+        lists.into_iter().flat_map(|(heading, events)| self.list(heading, events.iter().map(sentence))).collect()
     }
 
     /// What these tasks wait for.
-    pub(super) fn blocked<'b>(&self, tasks: impl Iterator<Item = &'b Blocked>) -> String {
+    pub(super) fn blocked<'b>(&self, tasks: impl Iterator<Item = &'b Blocked>) -> Vec<Row> {
         let line = |Blocked { wait, since }: &Blocked| match since {
             Some(step) => format!("{} has waited since step {step} for {}", wait.process, awaited(wait)),
-            None => format!("{} waits for {}", wait.process, awaited(wait)),
+            None => waits(wait),
         };
-        let lines: String = tasks.map(|task| self.item(&line(task))).collect();
-        if lines.is_empty() { lines } else { format!("meanwhile:\n{lines}") }
+        self.list("meanwhile:", tasks.map(line))
+    }
+
+    /// The `items` below their `heading`, or nothing if there are none.
+    fn list(&self, heading: &str, items: impl Iterator<Item = String>) -> Vec<Row> {
+        let mut items = items.peekable();
+        let heading = items.peek().map(|_| Row::verbatim(heading));
+        heading.into_iter().chain(items.map(|item| self.item(&item))).collect()
     }
 }
 
-/// Who waits for what and where, a line each.
-pub(super) fn waits(waits: &[Wait]) -> String {
-    waits
-        .iter()
-        .flat_map(|wait| ["  ".to_owned(), wait.process.clone(), format!(" waits for {}\n", awaited(wait))])
-        .collect()
+/// Says who waits for what, and where.
+pub(super) fn waits(wait: &Wait) -> String {
+    format!("{} waits for {}", wait.process, awaited(wait))
 }
 
 fn awaited(wait: &Wait) -> String {
@@ -114,7 +111,7 @@ fn awaited(wait: &Wait) -> String {
 /// An event in one line.
 pub(super) fn sentence(event: &Event) -> String {
     let site = event.user_site().map(|site| format!(", at {}", short(&place(site))));
-    format!("{} {}{}", event.process, first_line(&event.text), site.unwrap_or_default())
+    format!("{} {}{}", event.process, event.action.first_line(), site.unwrap_or_default())
 }
 
 fn numbered(event: &Event) -> String {
@@ -128,6 +125,6 @@ mod tests {
     #[test]
     fn a_parked_task_waits_for_ever() {
         let parked = Wait { process: "worker".to_owned(), ops: Vec::new(), sites: Vec::new() };
-        assert_eq!(waits(&[parked]), "  worker waits for ever\n");
+        assert_eq!(waits(&parked), "worker waits for ever");
     }
 }

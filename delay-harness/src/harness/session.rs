@@ -7,9 +7,9 @@ use super::{
     quiet::Prints,
     stepper,
 };
-use crate::replay::{self, Replayed, minimise, repair, story::Story};
+use crate::replay::{self, Replayed, minimise, story::Story};
 use delay_core::{
-    live::{Live, Status, relies_on_waker, traced},
+    live::{Live, Status, event::Event, relies_on_waker, traced},
     world::Choice,
 };
 use delay_explorers::{
@@ -49,7 +49,7 @@ pub struct Failure {
     /// What is saved.
     pub trace: Trace,
     /// The events with their places in the code.
-    pub events: Vec<delay_core::live::event::Event>,
+    pub events: Vec<Event>,
     /// What was violated.
     pub violation: Violation,
     /// What the report shows. Its parts may change in any release.
@@ -60,7 +60,7 @@ pub struct Failure {
 impl Failure {
     /// The failure of a replay, if it has one.
     pub(super) fn of(replayed: &Replayed) -> Option<Self> {
-        let Replayed { trace, events, violation, story, repaired: _ } = replayed.clone();
+        let Replayed { trace, events, violation, story } = replayed.clone();
         Some(Self { trace, events, violation: violation?, story })
     }
 }
@@ -123,19 +123,9 @@ impl<'b> Session<'_, 'b> {
             }
         }
         let silence = self.prints.silence();
-        self.initialise(explorer, trace);
-        let mut replayed = quiet::muted(|| replay::replay_or_repair(&mut self.program.live(), explorer, trace, meter));
-        // A person has asked for these events, so not any failure will do.
-        if *shown != Shown::No && replayed.trace.verdict == Verdict::Fail && replayed.trace.events != trace.events {
-            let repaired = quiet::muted(|| repair::repair(&mut self.program.live(), explorer, trace, meter));
-            replayed.repaired = repaired.filter(|repaired| repaired.replayed.violation.is_some()).map(Box::new);
-        }
-        let Replayed { trace, story, .. } = match &mut replayed.repaired {
-            Some(repaired) => &mut repaired.replayed,
-            None => &mut replayed,
-        };
-        let is_reported = *shown != Shown::No || story.violation.is_some() && self.expect == Expect::Pass;
-        let path = if is_reported { self.narrate(explorer, trace, story) } else { Vec::new() };
+        let mut replayed = self.replay_exactly(explorer, trace);
+        let Replayed { trace, story, .. } = &mut replayed;
+        let path = if *shown == Shown::No { Vec::new() } else { self.narrate(explorer, trace, story) };
         drop(silence);
         match shown {
             Shown::No | Shown::Once => {}
@@ -149,15 +139,11 @@ impl<'b> Session<'_, 'b> {
 
     /// Follows the decisions of a trace, whatever events they lead to.
     pub(super) fn replay_exactly(&self, explorer: &AnyExplorer, trace: &Trace) -> Replayed {
-        self.initialise(explorer, trace);
-        self.follow(explorer, trace)
-    }
-
-    /// Lazy initialisation uses atomics of its own, so it has to be over before a trace that watches memory is followed.
-    fn initialise(&self, explorer: &AnyExplorer, trace: &Trace) {
+        // Lazy initialisation uses atomics of its own, so it has to be over before a trace that watches memory is followed.
         if trace.splits.iter().any(|(class, _)| class.watches_memory()) {
             self.follow(explorer, trace);
         }
+        self.follow(explorer, trace)
     }
 
     fn follow(&self, explorer: &AnyExplorer, trace: &Trace) -> Replayed {
@@ -266,8 +252,12 @@ impl<'b> Session<'_, 'b> {
             schedule,
             events: live.events().iter().map(Into::into).collect(),
         };
-        let failure =
-            Failure { trace, events: live.events().to_vec(), violation, story: Story::of(&live, &finding.deviations) };
+        let failure = Failure {
+            trace,
+            events: live.events().iter().map(Event::with_text).collect(),
+            violation,
+            story: Story::of(&live, &finding.deviations),
+        };
         let (path, doubts) = (live.path().to_vec(), live.world().ledger.assumptions.splits.doubts());
         let is_waiting = matches!(
             failure.violation,

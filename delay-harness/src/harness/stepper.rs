@@ -1,7 +1,7 @@
 //! Runs an execution up to a step or an event, and from there as the user says.
 
 use super::{
-    schedule::{Table, columns},
+    schedule::{self, columns},
     sentences,
 };
 use crate::replay::story::Story;
@@ -9,26 +9,31 @@ use delay_core::{
     live::{Live, Status, native::platform},
     world::Choice,
 };
-use std::io::{self, Write as _};
+use delay_formats::report::Report;
+use std::{
+    collections::BTreeMap,
+    io::{self, Write as _},
+};
 
 const HELP: &str = "n(ext) or Enter, c(ontinue), t(asks), q(uit); NUMBER or /TEXT goes to a step\n";
 
 /// Runs the execution `path`, which `story` tells, and stops before `stop`: a step's number or a part of an event.
 pub(super) fn step_through(live: &mut Live<'_>, path: &[Choice], story: &Story, stop: &str) {
-    let table = Table::of(story, columns());
+    let texts = texts_by_step(story);
+    let say_step = |step| say(texts.get(&step).map_or("", String::as_str));
     let mut target = find(story, stop, 0).unwrap_or_else(|problem| {
         say(&problem);
         1
     });
     let mut help = HELP;
     live.restart();
-    say(&table.step(0));
+    say_step(0);
     loop {
         while let Some(choice) = path.get(live.path().len()).filter(|_| next_step(live) < target) {
             if live.status() != Status::Running {
                 return say("the execution ended early: the test is not deterministic\n");
             }
-            say(&table.step(next_step(live)));
+            say_step(next_step(live));
             live.step(*choice);
         }
         if live.path().len() == path.len() {
@@ -51,6 +56,17 @@ pub(super) fn step_through(live: &mut Live<'_>, path: &[Choice], story: &Story, 
     }
 }
 
+/// The lines of each step, in the columns of the whole schedule.
+fn texts_by_step(story: &Story) -> BTreeMap<u64, String> {
+    let rows_of = |at: usize| schedule::with_delays(story, at).map(move |row| (story.events[at].step, row));
+    let (steps, rows): (Vec<_>, _) = (0..story.events.len()).flat_map(rows_of).unzip();
+    let mut texts = BTreeMap::<u64, String>::new();
+    for (step, text) in steps.into_iter().zip(Report { rows, columns: Some(columns()) }.texts()) {
+        texts.entry(step).or_default().extend([&text, "\n"]);
+    }
+    texts
+}
+
 fn next_step(live: &Live<'_>) -> u64 {
     live.path().len() as u64 + 1
 }
@@ -67,7 +83,7 @@ fn ask(live: &Live<'_>, story: &Story) -> Option<u64> {
             "" | "n" | "next" | "s" | "step" => return Some(next_step(live) + 1),
             "c" | "continue" => return Some(u64::MAX),
             "q" | "quit" | "exit" => return None,
-            "t" | "tasks" => say(&sentences::waits(&live.waits())),
+            "t" | "tasks" => live.waits().iter().for_each(|wait| say(&format!("  {}\n", sentences::waits(wait)))),
             stop if stop.starts_with('/') || stop.parse::<u64>().is_ok() => match find(story, stop, next_step(live)) {
                 Ok(step) => return Some(step),
                 Err(problem) => say(&problem),

@@ -6,10 +6,7 @@ use delay_core::{
     live::{Live, event::Event},
     world::rules::NEVER,
 };
-use delay_formats::{
-    trace::action::{Action, without_numbers},
-    verdict::{Goal, Wait, place},
-};
+use delay_formats::verdict::{Goal, Wait, place};
 use std::{collections::BTreeSet, time::Duration};
 
 /// Most events that are shown of what goes on for ever.
@@ -67,7 +64,7 @@ fn next_news(live: &Live<'_>, events: &[Event], first: usize, goal: Goal) -> Opt
     let mut seen = BTreeSet::new();
     (0..events.len()).find(|at| {
         let event = &events[*at];
-        event.action() == Action::Announces && steps.contains(&event.step) && seen.insert(&event.text) && *at >= first
+        event.action.verb.is_announcement() && steps.contains(&event.step) && seen.insert(&event.action) && *at >= first
     })
 }
 
@@ -76,7 +73,7 @@ fn results_of_faults(events: &[Event], first: usize) -> impl Iterator<Item = usi
     let messages: Vec<_> = events.iter().filter(|it| it.is_fault()).filter_map(|it| it.subject.message).collect();
     (first..events.len()).filter(move |at| {
         let event = &events[*at];
-        let is_receipt = matches!(event.action(), Action::Receives(_));
+        let is_receipt = event.action.verb.is_receipt();
         event.is_fault() || is_receipt && event.subject.message.is_some_and(|message| messages.contains(&message))
     })
 }
@@ -87,14 +84,14 @@ pub(super) fn round(events: &[Event], step: u64) -> Vec<Event> {
     let start = later.windows(2).position(|pair| pair[0].now != pair[1].now).map_or(0, |before| before + 1);
     let mut seen = BTreeSet::new();
     let is_new = |event: &&Event| {
-        let is_receipt = matches!(event.action(), Action::Receives(_));
+        let is_receipt = event.action.verb.is_receipt();
         // Many tasks may have the same timer, but it matters who sends.
-        let sender = matches!(event.action(), Action::Sends(_)).then(|| event.process.clone());
-        let key = |site| (place(site), without_numbers(&event.text), sender);
+        let sender = event.action.verb.is_send().then(|| event.process.clone());
+        let key = |site| (place(site), event.action.without_numbers(), sender);
         !is_receipt && event.user_site().is_some_and(|site| seen.insert(key(site)))
     };
     let mut round: Vec<&Event> = later[start..].iter().filter(is_new).collect();
-    let is_send = |event: &&Event| matches!(event.action(), Action::Sends(_));
+    let is_send = |event: &&Event| event.action.verb.is_send();
     if round.len() > ROUND_MAX / 2 && round.iter().any(is_send) {
         round.retain(is_send);
     }

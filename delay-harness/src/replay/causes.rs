@@ -5,7 +5,7 @@
 
 use delay_core::live::event::Event;
 use delay_formats::{
-    trace::action::{self, Action, without_numbers},
+    event::{FAULTS, Verb},
     verdict::Violation,
 };
 use std::collections::BTreeSet;
@@ -52,7 +52,7 @@ pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
         // There is no way back after the last step of a task, or after the faults that follow it. But the damage may have been done
         // some steps earlier, and then it often shows in the last thing that was announced.
         Violation::DeadEnd { monitor: Some(_), .. } => {
-            let announced = events.iter().rposition(|it| it.action() == Action::Announces);
+            let announced = events.iter().rposition(|it| it.action.verb.is_announcement());
             events.iter().rposition(|it| !it.is_fault()).into_iter().chain(announced).collect()
         }
         // What did not happen has no chain.
@@ -65,7 +65,7 @@ pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
 pub(super) fn rejected(events: &[Event], violation: &Violation) -> Option<usize> {
     match violation {
         Violation::Monitor { .. } => events.iter().rposition(|event| event.subject.is_rejected),
-        Violation::Invariant { .. } => events.iter().rposition(|event| event.action() == Action::Announces),
+        Violation::Invariant { .. } => events.iter().rposition(|event| event.action.verb.is_announcement()),
         _ => None,
     }
 }
@@ -83,7 +83,7 @@ fn hop(events: &[Event], from: usize) -> Option<(usize, usize)> {
         return input.filter(|(effect, _)| !is_routine(events, &events[*effect]));
     }
     let since = match input {
-        Some((_, cause)) if events[cause].action().starts(&events[from].process) => cause,
+        Some((_, cause)) if events[cause].action.starts(&events[from].process) => cause,
         Some((effect, _)) => effect,
         None => from.saturating_sub(DISTANCE_MAX),
     };
@@ -94,47 +94,42 @@ fn hop(events: &[Event], from: usize) -> Option<(usize, usize)> {
 
 /// Whether the event receives a message that its task receives more than once, apart from numbers.
 fn is_routine(events: &[Event], event: &Event) -> bool {
-    let text = without_numbers(&event.text);
-    let receipts = events.iter().filter(|it| it.process == event.process && matches!(it.action(), Action::Receives(_)));
-    receipts.filter(|it| without_numbers(&it.text) == text).nth(1).is_some()
+    let kind = event.action.without_numbers();
+    let receipts = events.iter().filter(|it| it.process == event.process && it.action.verb.is_receipt());
+    receipts.filter(|it| it.action.without_numbers() == kind).nth(1).is_some()
 }
 
 /// The latest event of the same task, up to `from`, that another one caused, and that cause.
 fn last_input(events: &[Event], from: usize) -> Option<(usize, usize)> {
     let task = &events[from].process;
     // Two faults have nothing to do with each other.
-    let first = if task == action::FAULTS { from } else { from.saturating_sub(DISTANCE_MAX) };
+    let first = if task == FAULTS { from } else { from.saturating_sub(DISTANCE_MAX) };
     (first..=from).rev().take_while(|at| events[*at].step > 0).find_map(|at| {
         if events[at].process == *task {
             return cause(&events[..at], &events[at])
                 .filter(|cause| events[*cause].process != *task)
                 .map(|cause| (at, cause));
         }
-        let action = events[at].action();
-        (action.starts(task) || action == Action::Aborts(task)).then_some((from, at))
+        let action = &events[at].action;
+        (action.starts(task) || action.verb == Verb::Aborts && action.object == *task).then_some((from, at))
     })
 }
 
 /// The event in `before` that `event` learns from.
 pub(super) fn cause(before: &[Event], event: &Event) -> Option<usize> {
     let mut related = before.iter().enumerate().filter(|(_, other)| other.subject == event.subject);
-    let found = match event.action() {
-        Action::Joins(child) => return before.iter().rposition(|other| other.process == child),
-        Action::Sends(_) => None,
-        _ if event.subject.message.is_some() => {
-            related.rfind(|(_, other)| !matches!(other.action(), Action::Receives(_)))
-        }
-        Action::Receives(_) => {
+    let found = match event.action.verb {
+        Verb::Joins => return before.iter().rposition(|other| other.process == event.action.object),
+        verb if verb.is_send() => None,
+        _ if event.subject.message.is_some() => related.rfind(|(_, other)| !other.action.verb.is_receipt()),
+        verb if verb.is_receipt() => {
             // Broadcasts and std's channels have no message ids, but keep their order.
-            let earlier =
-                related.clone().filter(|(_, other)| other.process == event.process && other.text == event.text);
-            let is_send = action::written_by(&event.text)?;
-            related.filter(|(_, other)| is_send(&other.text)).nth(earlier.count())
+            let earlier = related.clone().filter(|(_, it)| it.process == event.process && it.action == event.action);
+            related
+                .filter(|(_, it)| it.action.verb.is_send() && it.action.value == event.action.value)
+                .nth(earlier.count())
         }
-        _ => {
-            let is_write = action::written_by(&event.text)?;
-            related.rfind(|(_, other)| is_write(&other.text))
-        }
+        verb => related.rfind(|(_, other)| verb.depends_on(other.action.verb)),
     };
     found.map(|(at, _)| at)
 }
@@ -147,7 +142,7 @@ pub(super) fn sent_at(events: &[Event], at: usize) -> Option<u64> {
 /// The index of that send.
 pub(super) fn send_of(events: &[Event], at: usize) -> Option<usize> {
     let message = events[at].subject.message?;
-    let is_send = |event: &Event| event.subject.message == Some(message) && matches!(event.action(), Action::Sends(_));
+    let is_send = |event: &Event| event.subject.message == Some(message) && event.action.verb.is_send();
     let sent = (0..=at).rev().take(DISTANCE_MAX).find(|other| is_send(&events[*other]))?;
     (sent < at).then_some(sent)
 }

@@ -15,7 +15,7 @@ use delay_explorers::{
         execution::driven::{Driven, Position},
     },
 };
-use delay_formats::{trace::action::Action, verdict::Violation};
+use delay_formats::verdict::Violation;
 
 /// Most conflicts that are looked for. A monitor that counts depends on all of its announcements.
 const CONFLICTS_MAX: usize = 3;
@@ -72,7 +72,7 @@ pub(super) fn find(
 }
 
 fn announcements(events: &[Event]) -> Vec<usize> {
-    (0..events.len()).filter(|at| events[*at].action() == Action::Announces).collect()
+    (0..events.len()).filter(|at| events[*at].action.verb.is_announcement()).collect()
 }
 
 /// The positions of the conflicts in `earlier`. If the `runs` are too few to try each announcement, groups are tried and then halved.

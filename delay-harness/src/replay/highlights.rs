@@ -7,7 +7,7 @@ use super::{
 };
 use delay_core::live::event::Event;
 use delay_formats::{
-    trace::action::{self, Action, without_numbers},
+    event::{LOOP, Verb},
     verdict::place,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,11 +64,11 @@ impl Story {
     /// The rarest kinds come first, since a partition loses many heartbeats.
     fn losses(&self) -> Vec<usize> {
         let events = &self.events;
-        let receipts = events.iter().filter(|event| matches!(event.action(), Action::Receives(_)));
+        let receipts = events.iter().filter(|event| event.action.verb.is_receipt());
         let receivers: BTreeMap<_, _> = receipts.filter_map(|it| Some((it.subject.object?, &it.process))).collect();
         let mut kinds = BTreeMap::new();
-        for (at, event) in events.iter().enumerate().filter(|(_, event)| action::is_sent_in_vain(&event.text)) {
-            kinds.entry((&event.process, without_numbers(&event.text))).or_insert((0_usize, at)).0 += 1;
+        for (at, event) in events.iter().enumerate().filter(|(_, event)| event.action.verb == Verb::SendsInVain) {
+            kinds.entry((&event.process, event.action.without_numbers())).or_insert((0_usize, at)).0 += 1;
         }
         let matters = |(_, at): &(usize, usize)| {
             let receiver = events[*at].subject.object.and_then(|mailbox| receivers.get(&mailbox).copied());
@@ -81,7 +81,7 @@ impl Story {
 
     /// The first time around a loop, with its marks.
     fn first_lap(&self) -> Vec<usize> {
-        let marks: Vec<usize> = (0..self.events.len()).filter(|at| self.events[*at].process == action::LOOP).collect();
+        let marks: Vec<usize> = (0..self.events.len()).filter(|at| self.events[*at].process == LOOP).collect();
         let lap = if let [start, end, ..] = marks[..] { start..end } else { 0..0 };
         marks.into_iter().chain(lap).collect()
     }
@@ -95,7 +95,7 @@ impl Story {
             (0..events.len()).rev().filter(|at| events[*at].is_fault()).filter_map(|at| causes::send_of(events, at));
         hops.extend(sends.flat_map(|send| causes::hops_to(events, send)));
         let mut seen = BTreeSet::new();
-        let key = |event: &Event| (event.process.clone(), without_numbers(&event.text));
+        let key = |event: &Event| (event.process.clone(), event.action.without_numbers());
         let distinct = hops.into_iter().filter(|hop| seen.insert(key(&self.events[hop.effect])));
         let (ends, rest): (Vec<_>, Vec<_>) = distinct.map(|hop| (hop.from, (hop.effect, hop.cause))).unzip();
         let (effects, causes): (Vec<_>, Vec<_>) = rest.into_iter().unzip();
@@ -107,7 +107,7 @@ impl Story {
         let mut seen = BTreeSet::new();
         let is_last = |at: &usize| {
             let event = &self.events[*at];
-            event.action() == Action::Announces && seen.insert((&event.process, event.user_site().map(place)))
+            event.action.verb.is_announcement() && seen.insert((&event.process, event.user_site().map(place)))
         };
         (0..self.events.len()).rev().filter(is_last).collect()
     }
@@ -116,7 +116,7 @@ impl Story {
     fn last_events(&self, is_own: impl Fn(&Event) -> bool) -> Vec<usize> {
         let events = &self.events;
         let key =
-            |at: usize| (&events[at].process, events[at].user_site().map(place), without_numbers(&events[at].text));
+            |at: usize| (&events[at].process, events[at].user_site().map(place), events[at].action.without_numbers());
         let mut counts = BTreeMap::<_, usize>::new();
         (0..events.len()).for_each(|at| *counts.entry(key(at)).or_default() += 1);
         let last = (0..events.len()).rev().filter(|at| is_own(&events[*at])).take(LAST_EVENTS);
@@ -136,7 +136,9 @@ impl Story {
 /// Whether the event at `at` acquires a lock that the next event releases, or is that release.
 fn is_brief_lock(events: &[Event], at: usize) -> bool {
     events[at.saturating_sub(1)..events.len().min(at + 2)].windows(2).any(|pair| {
-        matches!(pair[0].action(), Action::Acquires(lock) if pair[1].action() == Action::Releases(lock))
+        let [first, second] = [&pair[0].action, &pair[1].action];
+        (first.verb, second.verb) == (Verb::Acquires, Verb::Releases)
+            && first.object == second.object
             && pair[0].step == pair[1].step
     })
 }

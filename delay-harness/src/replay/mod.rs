@@ -1,7 +1,6 @@
 //! Puts an execution through Live again: by its explorer and its deviations.
 
 pub mod afterwards;
-mod align;
 mod causes;
 mod conflicts;
 pub mod deviations;
@@ -10,16 +9,16 @@ pub mod incident;
 mod interventions;
 pub mod minimise;
 pub mod neighbours;
-pub mod repair;
 mod simplify;
 pub mod story;
 
-use delay_core::live::{Live, Status, monitor_explanation};
+use delay_core::live::{Live, Status, event::Event, monitor_explanation};
 use delay_explorers::{
     any::AnyExplorer,
     search::{Ran, budget::Meter, execution::driven::Position, liveness::dead_end::Walks, run},
 };
 use delay_formats::{
+    event::{LOOP, Verb},
     trace,
     trace::{Line, Trace, Verdict},
     verdict::{DeadEnd, Deviation, Violation},
@@ -32,20 +31,11 @@ pub struct Replayed {
     /// The trace as it is now.
     pub trace: Trace,
     /// The events with their places in the code.
-    pub events: Vec<delay_core::live::event::Event>,
+    pub events: Vec<Event>,
     /// The violation, if there was one.
     pub violation: Option<Violation>,
-    /// The closest execution by events, if the decisions no longer lead to them. Set by [`replay_or_repair`].
-    pub repaired: Option<Box<repair::Repaired>>,
     /// What a report shows.
     pub story: Story,
-}
-
-impl Replayed {
-    /// The repaired execution if there is one, else this one.
-    pub fn closest(&self) -> &Self {
-        self.repaired.as_ref().map_or(self, |repaired| &repaired.replayed)
-    }
 }
 
 /// The decisions of a trace.
@@ -97,26 +87,19 @@ pub fn replay(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter:
     now.violation = violation.as_ref().map(Violation::lines).unwrap_or_default();
     now.steps = live.path().len() as u64;
     now.delays = now.schedule.iter().map(|deviation| u64::from(deviation.delays)).sum();
-    let (story, events) = (Story::of(live, &deviations), live.events().to_vec());
+    let (story, events) = (Story::of(live, &deviations), live.events().iter().map(Event::with_text).collect());
     let story = Story { violation: violation.clone(), explanation: monitor_explanation(live), ..story };
-    Replayed { trace: now, events, violation, repaired: None, story }
-}
-
-/// Follows a trace by its decisions, and also by its events unless the decisions still lead to those events or to a failure.
-pub fn replay_or_repair(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter: &mut Meter<'_>) -> Replayed {
-    let now = replay(live, explorer, trace, meter);
-    if now.trace.verdict == Verdict::Fail || has_same_events(trace, &now.trace) {
-        now
-    } else {
-        Replayed { repaired: repair::repair(live, explorer, trace, meter).map(Box::new), ..now }
-    }
+    Replayed { trace: now, events, violation, story }
 }
 
 /// Whether a replay passes, and begins with the events of its trace.
 pub(crate) fn has_same_events(then: &Trace, now: &Trace) -> bool {
-    let mut events = now.events.iter().filter(|line| repair::is_followed(line));
-    now.verdict == Verdict::Pass
-        && then.events.iter().filter(|line| repair::is_followed(line)).all(|line| events.next() == Some(line))
+    // The marks of a loop, a panic and the values of inputs belong to the outcome.
+    let is_step = |line: &&Line| {
+        line.process != LOOP && !matches!(line.action().verb, Verb::Panics | Verb::PanicsSilently | Verb::HasInput)
+    };
+    let mut events = now.events.iter().filter(is_step);
+    now.verdict == Verdict::Pass && then.events.iter().filter(is_step).all(|line| events.next() == Some(line))
 }
 
 /// Names the process behind each deviation, as it is in the present execution.
@@ -155,12 +138,4 @@ fn missing(live: &Live<'_>, trace: &Trace, step: u32) -> Verdict {
 
 fn cut(live: &Live<'_>, saw: &str) -> Verdict {
     Verdict::Diverged { step: live.path().len() as u64 + 1, expected: "a step".to_owned(), saw: saw.to_owned() }
-}
-
-/// The first event in which two executions differ: step, then and now.
-pub fn first_event_difference(then: &[Line], now: &[Line]) -> Option<(u64, String, String)> {
-    let words = |line: Option<&Line>| line.map_or("nothing more".to_owned(), |l| format!("{} {}", l.process, l.text));
-    let at = (0..then.len().max(now.len())).find(|at| then.get(*at) != now.get(*at))?;
-    let step = now.get(at).or(then.get(at)).map_or(0, |line| line.step);
-    Some((step, words(then.get(at)), words(now.get(at))))
 }

@@ -19,7 +19,6 @@ use delay_explorers::{
 };
 use delay_formats::{
     settings::splits::Splits,
-    trace::action::first_line,
     verdict::{Deviation, Goal, Violation, place},
 };
 use std::mem;
@@ -270,15 +269,14 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
 /// The first events from `step` on that a reader can tell apart, and their index. Messages that read alike are told by when they were sent.
 fn first_difference(runs: [&[Event]; 2], step: u64) -> Option<(usize, [Event; 2])> {
     (runs[0].partition_point(|event| event.step < step)..runs[0].len().min(runs[1].len())).find_map(|at| {
-        let line = |run: &[Event]| first_line(&run[at].text).to_owned();
-        let [here, there] = runs.map(|run| (&run[at].process, line(run), run[at].user_site().map(place)));
+        let [here, there] = runs.map(|run| (&run[at].process, run[at].action.saved(), run[at].user_site().map(place)));
         if here != there {
             return Some((at, runs.map(|run| run[at].clone())));
         }
         let [here, there] = runs.map(|run| {
-            let text = format!("{} (sent at step {})", line(run), causes::sent_at(run, at)?);
-            Some(Event { text, ..run[at].clone() })
+            let action = run[at].action.clone().with_remark(format!(" (sent at step {})", causes::sent_at(run, at)?));
+            Some(Event { action, ..run[at].clone() })
         });
-        Some((at, [here?, there?])).filter(|(_, [here, there])| here.text != there.text)
+        Some((at, [here?, there?])).filter(|(_, [here, there])| here.action != there.action)
     })
 }

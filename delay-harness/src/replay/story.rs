@@ -14,11 +14,10 @@ use delay_explorers::{
     search::{budget::Meter, execution::driven::Position},
 };
 use delay_formats::{
-    trace::{
-        action::FAULTS,
-        notes::{MonitorState, Note, Notes},
-    },
-    verdict::{Deviation, Violation, place},
+    event::{self, FAULTS},
+    report::Report,
+    trace::notes::{MonitorState, Notes},
+    verdict::{Deviation, Violation},
 };
 use std::collections::BTreeSet;
 
@@ -112,18 +111,12 @@ impl Story {
 
     /// What a diagram needs.
     pub(crate) fn notes(&self) -> Notes {
-        let note = |(at, event): (usize, &Event)| Note {
-            step: event.step,
-            process: event.process.clone(),
-            text: event.text.clone(),
-            place: event.user_site().map(place),
-            sent: causes::sent_at(&self.events, at),
-            ..Note::default()
-        };
+        let event =
+            |(at, event): (usize, &Event)| event::Event { sent: causes::sent_at(&self.events, at), ..event.into() };
         Notes {
-            violation: self.violation.as_ref().map(Violation::lines).unwrap_or_default(),
+            head: Report::from(&*self.violation.as_ref().map(Violation::to_string).unwrap_or_default()),
             chosen: self.turns.iter().map(|turn| turn.process.clone()).collect(),
-            events: self.events.iter().enumerate().map(note).collect(),
+            events: self.events.iter().enumerate().map(event).collect(),
             monitors: self.monitors.clone(),
             deviations: None,
             passing: None,

@@ -6,7 +6,7 @@ use crate::{
     machine::errno::{answer, errno, fail},
     real::{
         descriptor::{self, is_open},
-        files::{At, Operation, descriptor_path, narrate_sync, resolve},
+        files::{At, Operation, Wording, descriptor_path, narrate_sync, resolve},
     },
     turns::{Sim, incident::Faults},
     wire::Rule,
@@ -41,21 +41,21 @@ impl Name<'_> {
         })
     }
 
-    /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as "rename".
+    /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as Wording::RENAME.
     ///
     /// # Safety
     /// The path of each name is null or a C string.
     unsafe fn change_directory(
         &mut self,
         operation: Operation,
-        action: &str,
+        wording: Wording<'_>,
         old: &[At],
         call: impl FnOnce() -> i32,
     ) -> i32 {
         let name = self.name;
         self.sim.before_file_change();
         match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
-            Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), action, call),
+            Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), wording, call),
             Err(errno) => fail(errno),
         }
     }
@@ -63,13 +63,13 @@ impl Name<'_> {
     /// # Safety
     /// The path of each name is null or a C string.
     pub(super) unsafe fn create(&mut self, call: impl FnOnce() -> i32) -> i32 {
-        self.change_directory(Operation::Create, "creation", &[], call)
+        self.change_directory(Operation::Create, Wording::CREATION, &[], call)
     }
 
     /// # Safety
     /// The path of each name is null or a C string.
     unsafe fn remove(&mut self, call: impl FnOnce() -> i32) -> i32 {
-        self.change_directory(Operation::Remove, "removal", &[], call)
+        self.change_directory(Operation::Remove, Wording::REMOVAL, &[], call)
     }
 
     /// Moves the file at `from` to this name.
@@ -77,7 +77,7 @@ impl Name<'_> {
     /// # Safety
     /// The path of each name is null or a C string.
     unsafe fn rename(&mut self, from: At, call: impl FnOnce() -> i32) -> i32 {
-        self.change_directory(Operation::Rename, "rename", &[from], call)
+        self.change_directory(Operation::Rename, Wording::RENAME, &[from], call)
     }
 }
 
@@ -140,7 +140,12 @@ impl Descriptor<'_> {
                 start
             }
         };
-        self.sim.resize(&descriptor_path(self.fd), start..end, "`fallocate`", call)
+        self.sim.resize(
+            &descriptor_path(self.fd),
+            start..end,
+            Wording { noun: "`fallocate`", verb: "calls `fallocate` on" },
+            call,
+        )
     }
 
     /// Unlike the other calls, `posix_fallocate` returns its error.
@@ -210,14 +215,9 @@ impl Descriptor<'_> {
         // On Linux, even `pwrite` appends.
         let end_of_file = (flags & libc::O_APPEND != 0).then_some(status.st_size);
         let start = end_of_file.or(offset).unwrap_or_else(|| descriptor::position(fd)).max(0) as u64;
-        let action = |written: &isize| {
-            format!("the write of {written} byte{} at offset {start} to", if *written == 1 { "" } else { "s" })
-        };
         let bytes = start..start.saturating_add(length as u64);
         let written =
-            self.sim
-                .files
-                .change_file(self.sim.scheduler, (&descriptor_path(fd), file), bytes, action, || call(length));
+            self.sim.files.change_file(self.sim.scheduler, (&descriptor_path(fd), file), bytes, None, || call(length));
         if is_synchronous && written > 0 {
             // The write is durable once it has returned, but a crash can still tear it.
             self.sim.crash_point(Before::Sync(Some(file)));
@@ -230,7 +230,13 @@ impl Descriptor<'_> {
 
 impl Sim {
     fn truncate(&mut self, path: &Path, length: i64, call: impl FnOnce() -> i32) -> i32 {
-        self.resize(path, length.max(0) as u64..u64::MAX, &format!("change to {length} bytes"), call)
+        let verb = if length == 0 { "empties" } else { "changes the length of" };
+        self.resize(
+            path,
+            length.max(0) as u64..u64::MAX,
+            Wording { noun: &format!("change to {length} bytes"), verb },
+            call,
+        )
     }
 }
 

@@ -8,7 +8,7 @@ use crate::{
     http,
     scenario::{CALLER, REQUESTS},
     scheduler::Scheduler,
-    wire::{Event, Kind, MAIN, Rule, SPAWNS, Switch},
+    wire::{Event, Kind, MAIN, Rule, Switch},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,11 +106,12 @@ impl Handlers {
         for (entry, event) in entries.iter().zip(events) {
             let is_thread = event.task == event.process && event.task != MAIN && !is_task(&event.task);
             let new = if is_thread { name(who(entry), &event.task) } else { names.get(&event.task).cloned() };
-            if let Some(child) = event.text.strip_prefix(SPAWNS).filter(|it| event.kind == Kind::Note && is_task(it)) {
+            if event.kind == Kind::Spawns && is_task(&event.text) {
+                let child = event.text.as_str();
                 if let Some((caller, _)) = new {
                     names.entry(child.to_owned()).or_insert_with(|| (caller, format!("{child} of {CALLER}{caller}")));
                 }
-                event.text = format!("{SPAWNS}{}", names.get(child).map_or(child, |(_, name)| name));
+                event.text = names.get(child).map_or(child, |(_, name)| name).to_owned();
             }
             if let Some((_, name)) = new {
                 event.task = name;

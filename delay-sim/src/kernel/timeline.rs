@@ -85,14 +85,12 @@ impl Timeline {
         }
     }
 
-    /// The disk of `host` loses a `part` of the latest `change` with that text which it still has.
-    pub(crate) fn lose(&mut self, host: usize, part: &str, change: &str) -> &mut Activity {
-        let is_it =
-            |it: &&mut Activity| (it.act, it.host, it.fate, &*it.text.0) == (Act::Change, host, Fate::Pending, change);
-        if let Some(change) = self.activities.iter_mut().rfind(is_it) {
-            change.fate = Fate::Lost;
+    /// The disk of `host` loses what `text` names, which is all or a part of the activity with the index `change`.
+    pub(crate) fn lose(&mut self, host: usize, change: Option<usize>, text: &str) -> &mut Activity {
+        if let Some(change) = change {
+            self.activities[change].fate = Fate::Lost;
         }
-        self.add(Act::Loss, (host, host), &format!("{part}{change}"))
+        self.add(Act::Loss, (host, host), text)
     }
 }
 

@@ -4,7 +4,7 @@ use crate::{
     devices::hosts::Hosts,
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Act, Activity, Fact, Kind, Reply, SPAWNS},
+    wire::{Act, Activity, Fact, Kind, Reply},
 };
 use std::collections::BTreeMap;
 
@@ -36,8 +36,8 @@ fn rename_tasks(scheduler: &Scheduler, hosts: &Hosts, replies: &mut [Reply]) {
         if let Some(name) = names.get(&*event.task) {
             event.task.clone_from(name);
         }
-        if let Some(child) = event.text.strip_prefix(SPAWNS).and_then(|child| names.get(child)) {
-            event.text = format!("{SPAWNS}{child}");
+        if let Some(child) = names.get(&*event.text).filter(|_| event.kind == Kind::Spawns) {
+            event.text.clone_from(child);
         } else if event.kind == Kind::Waits && !event.text.is_empty() {
             // The reason for a wait can name other tasks. In reverse order, `task t1.12` comes before `task t1.1`.
             let tasks = names.iter().rev().filter(|(old, _)| old.starts_with("task"));

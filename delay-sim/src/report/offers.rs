@@ -83,7 +83,8 @@ impl Offers<'_> {
             let is_end = entry.kind.is_operation() && entry.kind != Kind::Count && std::mem::take(&mut is_last);
             let has_unseen_rival = is_end || entry.may_stall() && entry.kind != Kind::Count;
             let step = entry.rival > since || entry.too_late > 0 || has_unseen_rival && entry.step > since;
-            if matches!(entry.kind, Kind::Count | Kind::Note | Kind::Print | Kind::Panic) {
+            if matches!(entry.kind, Kind::Count | Kind::Note | Kind::Spawns | Kind::Begins | Kind::Print | Kind::Panic)
+            {
                 return Racing { step, ..Racing::default() };
             }
             let ((call, line, overlapping), Site { caller, own, .. }) =

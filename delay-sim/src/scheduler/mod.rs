@@ -33,8 +33,8 @@ use crate::{
     kernel::Kernel,
     scenario::CALLER,
     wire::{
-        Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, NEVER, Rule, SPAWNS, Schedule, Site, Switch,
-        mix, mix_bytes,
+        Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, NEVER, Rule, Schedule, Site, Switch, mix,
+        mix_bytes,
     },
 };
 use body::Body;
@@ -273,7 +273,7 @@ impl Scheduler {
 
     fn add(&mut self, name: String, site: Site) -> usize {
         if site.caller != 0 {
-            self.note(Kind::Note, site, 0, format!("{SPAWNS}{name}"));
+            self.note(Kind::Spawns, site, 0, name.to_string());
         }
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();

@@ -5,7 +5,7 @@ use crate::{
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
     machine::{errno::fail, frames},
-    real::files::{Operation, descriptor_path, narrate_sync},
+    real::files::{Operation, Wording, descriptor_path, narrate_sync},
     wire::{FILES, Fault, Kind, Site},
 };
 use std::{ops::Range, path::Path};
@@ -63,10 +63,16 @@ impl Sim {
     }
 
     /// Makes a `call` that changes the length of the file at `path`, or these `bytes` of it.
-    pub(crate) fn resize(&mut self, path: &Path, bytes: Range<u64>, action: &str, call: impl FnOnce() -> i32) -> i32 {
+    pub(crate) fn resize(
+        &mut self,
+        path: &Path,
+        bytes: Range<u64>,
+        wording: Wording<'_>,
+        call: impl FnOnce() -> i32,
+    ) -> i32 {
         self.before_file_change();
         match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
-            Ok(()) => self.files.change_contents(self.scheduler, path, bytes, |_| format!("the {action} of"), call),
+            Ok(()) => self.files.change_contents(self.scheduler, path, bytes, wording, call),
             Err(errno) => fail(errno),
         }
     }

@@ -23,8 +23,8 @@ pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};
 pub use library::LibraryHook;
 pub use reply::{
-    Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, SPAWNS, ServerExchange, Taken,
-    Totals, WITHIN_CALL,
+    Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, ServerExchange, Taken, Totals,
+    WITHIN_CALL,
 };
 pub use revision::{REVISION, Rule};
 pub use schedule::{Deviation, ForcedSelect, Label, Limits, Pace, Schedule, Visit, delay};

@@ -15,9 +15,6 @@ use std::fmt;
 /// The name of the thread that runs the test's body.
 pub const MAIN: &str = "main";
 
-/// Begins the text of the note on a new task or thread. Its name follows.
-pub const SPAWNS: &str = "spawns ";
-
 /// The addresses that stand for all files, and for all sockets.
 pub const FILES: usize = 1;
 pub const SOCKETS: usize = 2;
@@ -63,14 +60,20 @@ named! {
         Unanswered = "unanswered",
         /// A server has closed a connection.
         HangsUp = "hangs-up",
-        /// Only for the reader.
+        /// Only for the reader of a report. The text is a sentence without its subject.
         Note = "note",
+        /// The text is the name of a new task or thread.
+        Spawns = "spawns",
+        /// A caller of a generated race begins the call that the text names.
+        Begins = "begins",
         /// A change of a file or directory that a crash or a failed sync has lost. The site is that of the change.
         Lost = "lost",
         /// The same for an unsynced change that is kept.
         Kept = "kept",
         /// What follows from those changes, such as a missing sync.
         Disk = "disk",
+        /// A crash has kept all unsynced changes.
+        Intact = "intact",
         /// The address is that of its message in the output. The text names the task, if that is no process.
         Panic = "panic",
         /// The address is where the output has got to.
@@ -105,7 +108,7 @@ impl Kind {
     /// Whether only a narrated execution has such events.
     pub fn is_narration(self) -> bool {
         let is_step = self.is_operation() || matches!(self, Self::Resume | Self::End | Self::Choice);
-        !is_step && !matches!(self, Self::Deviation | Self::Note | Self::Panic)
+        !is_step && !matches!(self, Self::Deviation | Self::Note | Self::Spawns | Self::Begins | Self::Panic)
     }
 }
 

@@ -18,7 +18,9 @@ named! {
         Close = "close",
         /// A connection fails, or gets no answer. The text goes before the name of the peer.
         Failure = "failure",
-        /// A change of a file or a directory. The text is a noun, such as "the rename of `a` to `b`".
+        /// A write to the file that the text names.
+        Write = "write",
+        /// Any other change of a file or a directory. The text is a sentence without its subject.
         Change = "change",
         /// The text names the file.
         Sync = "sync",
@@ -74,7 +76,7 @@ record! {
         /// The message is held back because TCP has to retransmit it, or an earlier one.
         needs_retransmission: bool,
         arrival: u64,
-        /// The index of the send that is received. For a panic, the position of its message in the output.
+        /// The index of the send that is received. For a panic, the position of its message in the output. For a write, its offset.
         source: usize,
         site: Site,
         /// As in an [`Event`](super::Event).

@@ -224,7 +224,7 @@ fn a_report_shows_stored_values_as_debug_would_and_the_trace_keeps_their_type() 
     let failure = Checker::new().check(body).failure.unwrap();
     let mut expected: Vec<String> = records.iter().map(|record| format!("writes {record:?} to \"log\"")).collect();
     expected.push(format!("reads {records:?} from \"log\""));
-    let shown: Vec<&str> = failure.story.events.iter().map(|event| event.text.as_str()).take(5).collect();
+    let shown: Vec<String> = failure.story.events.iter().map(|event| event.action.to_string()).take(5).collect();
     assert_eq!(shown, expected);
     assert_eq!(failure.trace.events[0].text, "writes Record to \"log\"");
     assert_eq!(Checker::new().replay(&failure.trace, body), failure.trace);

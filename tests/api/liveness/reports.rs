@@ -16,7 +16,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// The steps of the failure, and its report with single spaces between the words.
 fn report<F: Future<Output = ()>>(checker: Checker, body: impl Fn() -> F + Send + Sync) -> (u64, String) {
     let found = checker.check(body).failure.expect("the test fails");
-    let text = failure::report_within(80, &found, "found", None);
+    let text = failure::report_within(80, &found, "found", None).to_string();
     (found.trace.steps, text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 

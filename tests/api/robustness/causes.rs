@@ -67,7 +67,7 @@ impl Monitor for Paired {
 }
 
 fn report<F: Future<Output = ()>>(checker: Checker, body: impl Fn() -> F + Send + Sync) -> String {
-    let text = failure::report_within(120, &checker.check(body).failure.expect("it fails"), "found", None);
+    let text = failure::report_within(120, &checker.check(body).failure.expect("it fails"), "found", None).to_string();
     assert!(text.lines().count() < 60, "{text}");
     text
 }
@@ -222,7 +222,7 @@ fn only_the_needed_faults_are_marked_among_many_delays() {
     let (mut story, interrupted) = (Story::of(driven.live, &driven.at.deviations), AtomicBool::new(false));
     story.explain(&mut live, &explorer, &mut Budget::start(Limits::default(), &interrupted, &|_, _| {}).meter());
     let marked = story.chain.iter().map(|at| &story.events[*at]).filter(|event| event.is_fault());
-    assert_eq!(marked.map(|event| &event.text).collect::<Vec<_>>(), ["loses 2 to own", "loses 7 to own"]);
+    assert_eq!(marked.map(|event| event.action.to_string()).collect::<Vec<_>>(), ["loses 2 to own", "loses 7 to own"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A trace is followed by its events after the program was edited.
+//! The failure of a trace is found again after the program was edited.
 
 use delay::{
     Checker,
@@ -12,31 +12,28 @@ use delay_explorers::{
     round_robin::RoundRobin,
     search::{budget::Budget, run},
 };
-use delay_formats::{settings::Limits, trace::Verdict, verdict::Deviation};
+use delay_formats::{settings::Limits, verdict::Deviation};
 use delay_harness::{
     harness::{Erased, PinStatus},
-    replay::{neighbours::Ending, repair::Repaired, replay_or_repair, story::Story},
+    replay::{neighbours::Ending, story::Story},
 };
 use std::sync::atomic::AtomicBool;
 
-/// Finds a failure of `body(false)` and follows its trace in the edited program, `body(true)`. A pin has to agree on the verdict.
-fn repaired<F: Future<Output = ()>>(checker: Checker, body: impl Fn(bool) -> F + Send + Sync) -> Repaired {
+/// Finds a failure of `body(false)`, and tries its trace on the edited program, `body(true)`, as a replay and a pin do.
+fn after_edit<F: Future<Output = ()>>(checker: Checker, body: impl Fn(bool) -> F + Send + Sync) -> PinStatus {
     let trace = checker.explorer("rr").check(|| body(false)).failure.expect("it fails").trace;
     let edited = || body(true);
-    let (erased, interrupted) = (Erased(&edited), AtomicBool::new(false));
-    let mut live = Live::new(&erased, Options { faults: trace.faults, ..Options::default() });
-    let budget = Budget::start(Limits::default(), &interrupted, &|_, _| {});
-    let now = replay_or_repair(&mut live, &AnyExplorer::Rr(RoundRobin::default()), &trace, &mut budget.meter());
-    let repaired = *now.repaired.expect("the decisions no longer fit");
-    assert_eq!(checker.replay(&repaired.replayed.trace, edited), repaired.replayed.trace);
-    let pin = checker.expect(delay::Expect::Fail).try_pin(&trace, edited).status;
-    assert_eq!(matches!(pin, PinStatus::Fails(_)), repaired.replayed.violation.is_some(), "{pin:?}");
-    repaired
+    assert_ne!(checker.replay(&trace, edited), trace, "the edit has no effect");
+    let status = checker.expect(delay::Expect::Fail).try_pin(&trace, edited).status;
+    if let PinStatus::Fails(failure) = &status {
+        assert_eq!(checker.replay(&failure.trace, edited), failure.trace);
+    }
+    status
 }
 
 #[track_caller]
-fn assert_followed(repaired: &Repaired, verdict: &Verdict) {
-    assert_eq!((repaired.problem(), &repaired.replayed.trace.verdict), (None, verdict));
+fn assert_fails(status: &PinStatus) {
+    assert!(matches!(status, PinStatus::Fails(_)), "{status:?}");
 }
 
 async fn pause(times: u32) {
@@ -64,7 +61,7 @@ fn added_steps_keep_the_failure_even_if_messages_read_alike() {
     for payload in [Payload::visible, Payload::opaque] {
         let body =
             async |edit| assert!(arrivals(Delivery::Unordered, payload(), 2 * u32::from(edit), "p").await != [3, 1, 2]);
-        assert_followed(&repaired(Checker::new(), body), &Verdict::Fail);
+        assert_fails(&after_edit(Checker::new(), body));
     }
 }
 
@@ -73,34 +70,31 @@ fn a_fix_passes_under_the_same_events() {
     let body = async |edit| {
         assert!(arrivals(Delivery::Unordered, Payload::visible(), u32::from(edit), "p").await != [3, 1, 2] || edit);
     };
-    assert_followed(&repaired(Checker::new(), body), &Verdict::Pass);
+    assert!(matches!(after_edit(Checker::new(), body), PinStatus::Staged));
 }
 
 #[test]
 fn removed_steps_and_a_new_name_keep_the_failure() {
-    let now = repaired(Checker::new(), async |edit| {
+    let now = after_edit(Checker::new(), async |edit| {
         let (pauses, name) = if edit { (0, "new") } else { (1, "old") };
         assert!(arrivals(Delivery::Unordered, Payload::visible(), pauses, name).await != [3, 1, 2]);
     });
-    assert_eq!(now.replayed.trace.verdict, Verdict::Fail);
-    assert_eq!(now.unfollowed[0].text, "spawns old");
+    assert_fails(&now);
 }
 
 #[test]
-fn an_order_that_became_impossible_is_named() {
-    let now = repaired(Checker::new(), async |edit| {
+fn an_edit_that_makes_the_order_impossible_is_a_fix() {
+    let now = after_edit(Checker::new(), async |edit| {
         let delivery = if edit { Delivery::Fifo } else { Delivery::Unordered };
         assert!(arrivals(delivery, Payload::visible(), 0, "p").await != [3, 1, 2]);
     });
-    assert_eq!(now.replayed.trace.verdict, Verdict::Pass);
-    let problem = "could not follow `main receives 3 from primary on replica` of step 4, and 2 more";
-    assert_eq!(now.problem().unwrap(), problem);
+    assert!(matches!(now, PinStatus::Staged), "{now:?}");
 }
 
 #[test]
 fn faults_are_followed() {
     let body = async |edit| drop(arrivals(Delivery::Fifo, Payload::visible(), u32::from(edit), "p").await);
-    assert_followed(&repaired(Checker::new().faults(Faults::NONE.drop(1)), body), &Verdict::Fail);
+    assert_fails(&after_edit(Checker::new().faults(Faults::NONE.drop(1)), body));
 }
 
 #[test]
@@ -119,7 +113,7 @@ fn split_steps_are_followed() {
         }
         assert!([rx.recv().await, rx.recv().await] != [Some(2), Some(0)]);
     };
-    assert_followed(&repaired(Checker::new(), body), &Verdict::Fail);
+    assert_fails(&after_edit(Checker::new(), body));
 }
 
 #[test]
@@ -128,7 +122,7 @@ fn a_long_trace_is_followed() {
         pause(1_000).await;
         assert!(arrivals(Delivery::Unordered, Payload::visible(), u32::from(edit), "p").await != [3, 1, 2]);
     };
-    assert_followed(&repaired(Checker::new(), body), &Verdict::Fail);
+    assert_fails(&after_edit(Checker::new(), body));
 }
 
 #[test]
@@ -154,7 +148,7 @@ fn a_loop_is_found_again() {
             }
         }
     };
-    assert_followed(&repaired(Checker::new(), body), &Verdict::Fail);
+    assert_fails(&after_edit(Checker::new(), body));
 }
 
 #[test]

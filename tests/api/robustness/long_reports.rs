@@ -12,7 +12,7 @@ const TICK: Duration = Duration::from_millis(100);
 const CHECKER: Checker = Checker::new().budget(Duration::from_hours(1));
 
 fn text(failure: &Failure) -> String {
-    failure::report_within(80, failure, "found", Some("cargo delay replay TRACE"))
+    failure::report_within(80, failure, "found", Some("cargo delay replay TRACE")).to_string()
 }
 
 async fn ticker() {

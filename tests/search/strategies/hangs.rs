@@ -48,7 +48,7 @@ async fn lost_notification() {
 #[test]
 fn each_sampler_alone_recognises_a_hang() {
     let patient = Checker::new().budget(Duration::from_hours(1)).max_steps(16_384);
-    let strategies = [Part::Incidents, Part::Guided, Part::Pctcp].map(|part| patient.parts(Parts::only(part)));
+    let strategies = [Part::Incidents, Part::Pctcp].map(|part| patient.parts(Parts::only(part)));
     let modes = [Algorithm::Random, Algorithm::Pct, Algorithm::Pos].map(|it| patient.algorithm(it).samples(200));
     for checker in strategies.into_iter().chain(modes) {
         let report = checker.measure(lost_notification).report;

@@ -202,12 +202,9 @@ fn a_bound_on_delays_does_not_count_the_timers_that_a_fault_passes_over() {
 
 /// Merges shards from the numbers in their saved reports.
 fn merge(shards: &[Report]) -> (Coverage, Stop) {
-    let settings = [("mode", "ses"), ("cache", "state"), ("fingerprints", "64"), ("reduction", "none")];
     let saved = |report: &Report| {
-        let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-        let (coverage, stop) =
-            Coverage::from_wire(report.coverage.to_wire(&report.stop, settings)).expect("it is known");
-        (coverage, stop.expect("no shard has failed"))
+        let saved = serde_json::to_string(&report.coverage).expect("it is valid JSON");
+        (serde_json::from_str(&saved).expect("it is a coverage"), report.stop.clone())
     };
     Coverage::together(&shards.iter().map(saved).collect::<Vec<_>>()).expect("there are shards")
 }

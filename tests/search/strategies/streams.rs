@@ -29,7 +29,7 @@ fn choices(parts: Parts, executions_max: u64) -> Vec<Vec<usize>> {
 #[test]
 fn a_sampler_draws_the_same_alone_and_beside_the_others() {
     let together = choices(Parts::ALL.without(Part::Exhaustive), 10_000);
-    for sampler in [Part::Incidents, Part::Guided, Part::Pctcp] {
+    for sampler in [Part::Incidents, Part::Pctcp] {
         // The last executions are cut short, or belong to the closing checks.
         let redrawn = choices(Parts::only(sampler), 300).into_iter().take(200).find(|it| !together.contains(it));
         assert_eq!(redrawn, None, "{sampler:?}");

@@ -29,8 +29,9 @@ use crate::{
     suite::discover::Test,
 };
 use delay_formats::{
-    coverage::Doubt,
+    coverage::{Coverage, Doubt, Summary},
     protocol::{BEYOND_BOUND_RISK, Covered, ErrorKind, Finished, Kind, Shard, TestRecord, Verdict},
+    report::Row,
 };
 use parts::{Read, each_once};
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
@@ -39,7 +40,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 const EXPECT: &str = "expect";
 
 /// A verdict, what was covered, and its summary.
-type Judged = (Verdict, String, Option<String>);
+type Judged = (Verdict, String, Option<Summary>);
 
 /// Puts the reports named on the command line together.
 pub(crate) fn merge(arguments: &MergeArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -162,11 +163,12 @@ fn together(shards: &[(Shard, &SavedTest)]) -> TestRun {
             if story.findings.iter().all(|known| known.title != finding.title) {
                 let mut finding = finding.clone();
                 if shard.of() > 1 {
-                    finding.report = format!("{}\nfound by shard {shard}", finding.report.trim_end());
+                    finding.report.rows.push(Row::verbatim(format!("found by shard {shard}")));
                 }
                 story.findings.push(finding);
             }
         }
+        story.pins.extend(test.pins.iter().filter(|pin| !story.pins.contains(pin)).cloned().collect::<Vec<_>>());
         for warning in &test.warnings {
             if !story.warnings.contains(warning) {
                 story.warnings.push(warning.clone());
@@ -250,11 +252,9 @@ fn of_unchanged_test(shards: &[(Shard, &SavedTest)]) -> Option<Judged> {
         .iter()
         .min_by_key(|(_, it)| (!matches!(it.verdict, Verdict::Risk(_)), it.verdict == Verdict::Passed))?;
     let details: Vec<String> = results.iter().map(|(shard, it)| by(*shard, &it.coverage)).collect();
-    Some((
-        worst.verdict.clone(),
-        details.join("\n"),
-        Some(by(*shard, worst.summary.as_ref().unwrap_or(&worst.coverage))),
-    ))
+    let mut summary = worst.summary.clone().unwrap_or_else(|| worst.coverage.clone().into());
+    summary.clauses.iter_mut().take(1).for_each(|first| *first = by(*shard, first));
+    Some((worst.verdict.clone(), details.join("\n"), Some(summary)))
 }
 
 /// What a shard says, and which.
@@ -280,15 +280,14 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<Judged, String> {
         expects_failure |= covered.settings.get(EXPECT).is_some_and(|expect| expect == "fail");
         denies |= covered.settings.get("inconclusive").is_some_and(|level| level == "deny")
             && test.end != Some(Status::Stopped);
-        let (coverage, stop) = delay_formats::coverage::Coverage::from_wire(covered.clone())
-            .map_err(|error| by(*shard, &error.to_string()))?;
-        parts.push((coverage, stop.ok_or_else(|| by(*shard, "its report does not say why the search stopped"))?));
+        let stop = covered.reason().ok_or_else(|| by(*shard, "its report does not say why the search stopped"))?;
+        parts.push((covered.coverage.clone(), stop));
     }
     if let Some(unmet) = parts.iter().map(|(coverage, _)| coverage.unmet.clone()).collect::<Option<Vec<_>>>() {
         // None of them has seen it.
         return Err(unmet.into_iter().next().unwrap_or_default());
     }
-    let (coverage, stop) = delay_formats::coverage::Coverage::together(&parts).ok_or("there is no shard")?;
+    let (coverage, stop) = Coverage::together(&parts).ok_or("there is no shard")?;
     let text = coverage.sentences(&stop);
     if expects_failure {
         let message = format!("expected to find a failure, found none: {text}");
@@ -296,7 +295,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<Judged, String> {
     }
     // This doubt does not follow from the numbers.
     let mut statements = shards.iter().filter_map(|(_, test)| test.finished.as_ref());
-    let only_failures = statements.any(|finished| finished.coverage.starts_with(&Doubt::OnlyFailures.label()));
+    let only_failures = statements.any(|finished| finished.summary.as_ref().is_some_and(|it| it.has_only_failures));
     let doubt = if denies { coverage.strict_doubt(&stop) } else { coverage.doubt(&stop) };
     Ok(match doubt.or(only_failures.then_some(Doubt::OnlyFailures)) {
         Some(doubt) if denies => {
@@ -304,7 +303,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<Judged, String> {
             (Verdict::Error { kind: ErrorKind::Inconclusive, message }, text, None)
         }
         Some(doubt) => (Verdict::Unfinished, doubt.qualify(&text), None),
-        None => (Verdict::Passed, text, Some(coverage.pass_line(&stop))),
+        None => (Verdict::Passed, text, Some(coverage.pass_summary(&stop))),
     })
 }
 
@@ -315,9 +314,13 @@ mod tests {
         run::outcome::tests::{exit_101, finding, run},
         suite::discover::tests::test,
     };
-    use delay_formats::protocol::{
-        Event,
-        covered::{Baseline, FaultReach, Stop, Stratum},
+    use delay_formats::{
+        coverage::Stratum,
+        protocol::{
+            Event,
+            covered::{Baseline, FaultReach, Stop},
+        },
+        settings::{Algorithm, Settings},
     };
 
     fn shard(number: u32, of: u32) -> Shard {
@@ -325,20 +328,18 @@ mod tests {
     }
 
     /// What a sampling shard covered.
-    fn sampled(part: Shard, settings: &[(&str, &str)]) -> Covered {
-        let all =
-            [("mode", "ss"), ("cache", "state"), ("fingerprints", "64"), ("reduction", "none"), ("expect", "pass")]
-                .iter()
-                .chain(settings);
+    fn sampled(shard: Shard, settings: &[(&str, &str)]) -> Covered {
+        let all = [("mode", "ss"), ("expect", "pass")].iter().chain(settings);
+        let settings: BTreeMap<_, _> = all.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let mode = settings["mode"].parse::<Algorithm>().unwrap().mode();
+        let (strata, empty) = (
+            vec![Stratum { delays: 1, samples: 50, exact: 50 }],
+            Coverage::new(&Settings { mode, shard, ..Settings::default() }),
+        );
         Covered {
-            settings: all.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
-            shard: part,
+            settings,
             stop: Stop::Samples,
-            executions: 50,
-            strata: vec![Stratum { delays: 1, samples: 50, exact: 50 }],
-            choices: 3,
-            met_choice: true,
-            ..Covered::default()
+            coverage: Coverage { executions: 50, strata, choices: 3, met_choice: true, ..empty },
         }
     }
 
@@ -397,9 +398,9 @@ mod tests {
             ([Verdict::Unfinished, Verdict::Risk("outages".to_owned())], Status::Risk("outages".to_owned())),
         ] {
             let reports = two(|part| {
-                let mut event = finished(verdicts[part.number() as usize - 1].clone(), Covered::default());
+                let mut event = finished(verdicts[part.number() as usize - 1].clone(), sampled(part, &[]));
                 if let Event::Finished(finished) = &mut event {
-                    (finished.covered, finished.summary) = (None, Some("50 schedules".to_owned()));
+                    (finished.covered, finished.summary) = (None, Some("50 schedules".to_owned().into()));
                 }
                 run(vec![event], End::Success)
             });
@@ -443,7 +444,8 @@ mod tests {
 
     #[test]
     fn the_only_shard_says_what_a_whole_run_says() {
-        let exhausted = Covered { stop: Stop::Exhausted, states: 9, ..sampled(shard(1, 1), &[("mode", "ses")]) };
+        let mut exhausted = Covered { stop: Stop::Exhausted, ..sampled(shard(1, 1), &[("mode", "ses")]) };
+        exhausted.coverage.states = 9;
         let one = report(shard(1, 1), &["a"], || run(vec![finished(Verdict::Passed, exhausted.clone())], End::Success));
         let (status, text) = merged(&[one]);
         assert_eq!((status, text.lines().count()), (Status::Passed, 1), "{text}");
@@ -464,22 +466,18 @@ mod tests {
     #[test]
     fn the_shards_of_an_endless_program_pass_with_the_least_reach() {
         let reports = two(|part| {
-            let mut covered = Covered {
-                stop: Stop::Time,
-                executions: 0,
-                strata: Vec::new(),
-                baseline: Some(Baseline { schedules: 7, ..Baseline::default() }),
-                samples: std::num::NonZeroU64::new(40),
-                ..sampled(part, &[("mode", "ses")])
-            };
+            let mut covered = Covered { stop: Stop::Time, ..sampled(part, &[("mode", "ses")]) };
+            let Coverage { executions, strata, baseline, probed, totals, .. } = &mut covered.coverage;
+            (*executions, *strata, *probed) = (0, Vec::new(), 40);
+            *baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
             let before = Some(u64::from(part.number()) * 3_000_000_000);
-            covered.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
+            totals.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
             run(vec![finished(Verdict::Passed, covered)], End::Success)
         });
         let all = together(&reports.each_ref().map(|report| (report.part(), &report.tests[0])));
         assert_eq!(all.status(), Status::Passed);
         let claim = "no failure found with any one fault in the first 3s";
-        assert_eq!(all.story.finished.unwrap().summary.as_deref(), Some(claim));
+        assert_eq!(all.story.finished.unwrap().summary.unwrap().to_string(), claim);
     }
 
     #[test]
@@ -497,7 +495,7 @@ mod tests {
         let failed = found(Verdict::Failed, exit_101(), "pass");
         assert_eq!(merged(&failed), (Status::Failed, "shard 2/2: what it covered".to_owned()));
         let run = together(&[(failed[0].part(), &failed[0].tests[0]), (failed[1].part(), &failed[1].tests[0])]);
-        assert_eq!(run.story.findings[0].report, "3 events\nfound by shard 2/2");
+        assert_eq!(run.story.findings[0].report.to_string(), "3 events\nfound by shard 2/2\n");
         let expected = found(Verdict::ExpectedFailure, End::Success, "fail");
         assert_eq!(merged(&expected), (Status::ExpectedFailure, "shard 2/2: what it covered".to_owned()));
     }
@@ -515,7 +513,10 @@ mod tests {
         assert_eq!(merged(&reports).0, Status::Stopped);
         reports[1].tests[0].end(&found(Verdict::Failed, "a failure", shard(2, 2), exit_101()));
         let run = together(&reports.each_ref().map(|report| (report.part(), &report.tests[0])));
-        assert_eq!((run.status(), &*run.story.findings[0].report), (Status::Failed, "a failure\nfound by shard 2/2"));
+        assert_eq!(
+            (run.status(), &*run.story.findings[0].report.to_string()),
+            (Status::Failed, "a failure\nfound by shard 2/2\n")
+        );
     }
 
     #[test]
@@ -530,7 +531,9 @@ mod tests {
         let unmet = |which: fn(Shard) -> bool| {
             two(move |part| {
                 let unmet = which(part).then(|| "nothing to drop".to_owned());
-                run(vec![finished(Verdict::Passed, Covered { unmet, ..sampled(part, &[]) })], End::Success)
+                let mut covered = sampled(part, &[]);
+                covered.coverage.unmet = unmet;
+                run(vec![finished(Verdict::Passed, covered)], End::Success)
             })
         };
         assert_eq!(merged(&unmet(|_| true)).0, Status::Error("nothing to drop".to_owned()));

@@ -49,6 +49,7 @@ pub(super) fn as_it_ran(test: &SavedTest) -> TestRun {
     let mut story = Story::default();
     story.finished = Some(Finished { verdict, ..test.finished.clone().unwrap_or(silent) });
     story.findings.clone_from(&test.findings);
+    story.pins.clone_from(&test.pins);
     story.warnings.clone_from(&test.warnings);
     TestRun { story, end, leave, elapsed: Duration::from_millis(test.elapsed_ms), output: String::new() }
 }

@@ -18,10 +18,10 @@ use crate::{
     build::{
         self, Products,
         instrument::{FRAME_POINTERS, READABLE, is_debuggable, is_supported, required_analysis},
-        proof::Proof,
-        toolchain::{Toolchain, hash},
+        toolchain::hash,
         workspace::Workspace,
-        wrapper::{self, NO_LINTS, write},
+        wrapped::Wrapped,
+        wrapper::{self, NO_LINTS, has, is_optimised, links, write},
     },
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
@@ -66,37 +66,27 @@ pub(crate) fn build(
     output: &OutputArgs,
     words: Vec<OsString>,
 ) -> Result<Products, Error> {
-    let targets = workspace.target_directory();
-    let unusable = |error| Error::File { path: targets.to_owned(), error };
-    // No package can have this name, and each has a directory beside it.
-    let directory = path::absolute(targets.join("delay/.watched")).map_err(unusable)?;
     let passes: Vec<String> = passes::unoptimised().chain(passes::optimised()).collect();
-    let toolchain = Toolchain::of(&workspace.config)?;
-    let stamp = format!("{:?}", (&toolchain, FLAGS, OVERRULED, READABLE, passes, sources()));
-    let _lock = wrapper::lock_build(targets, &directory, &stamp).map_err(unusable)?;
-    for (path, text) in sources() {
-        write(&directory.join(path), text.as_bytes()).map_err(unusable)?;
+    let stamp = |_: &Path| format!("{:?}", (FLAGS, OVERRULED, READABLE, &passes, sources()));
+    let wrapped = Wrapped::lock(workspace, ".watched", DIRECTORY_ENV, stamp)?;
+    for (name, text) in sources() {
+        let path = wrapped.directory.join(name);
+        write(&path, text.as_bytes()).map_err(|error| Error::File { path, error })?;
     }
-    let variables = wrapper::variables(DIRECTORY_ENV, &directory, &workspace.config, &toolchain).map_err(unusable)?;
-    Proof { workspace, arguments, toolchain: &toolchain, directory: &directory }
-        .ensure(&probe::PROBE, |cargo| _ = cargo.envs(variables.clone()))?;
-    // With `--target` the wrapper can tell build scripts and macros from the code under test.
-    let mut command =
-        build::command(packages, &arguments.building_for(&workspace.config.target, &directory.join("build")), output);
-    command.args(words).envs(variables);
+    wrapped.prove(&probe::PROBE, arguments, &[])?;
+    let mut command = wrapped.cargo(packages, arguments, output);
+    command.args(words);
     build::run_cargo(command)
 }
 
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.
 pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let mut words = wrapper::compiler_words()?;
-    let has = |words: &[OsString], part: &str| words.iter().any(|word| word.to_string_lossy().contains(part));
     let Some(target) = wrapper::value(&words, "--target").map(str::to_owned) else {
         return wrapper::run_compiler(&words, &[]);
     };
     let package = env::var("CARGO_PKG_NAME").unwrap_or_default();
-    let is_linked = wrapper::value(&words, "--crate-type").is_none_or(|kind| !["lib", "rlib"].contains(&kind))
-        || has(&words, "cdylib");
+    let is_linked = links(&words);
     // Cargo also asks which `cfg`s hold.
     let hooks =
         (is_linked && !has(&words, "--print")).then(|| compile_hooks(&words, directory, &target)).transpose()?;
@@ -151,12 +141,6 @@ fn has_private_generics(words: &[OsString]) -> io::Result<bool> {
 /// The compiler of this call, without the wrappers before it.
 fn compiler(words: &[OsString]) -> io::Result<&OsString> {
     Ok(wrapper::programs(words).last().ok_or(io::ErrorKind::InvalidInput)?)
-}
-
-/// Whether the last level among these arguments of the compiler is above 0.
-fn is_optimised(words: &[OsString]) -> bool {
-    let mut levels = words.iter().filter_map(|word| word.to_str()?.trim_start_matches("-C").strip_prefix("opt-level="));
-    levels.next_back().is_some_and(|level| level != "0")
 }
 
 /// Takes out the flags that no later one can undo, whether their values are words of their own or not.

@@ -4,7 +4,7 @@
 //! the stepping, and the picture is whole without it.
 
 use super::{Diagram, Kind, Row, messages::Message};
-use delay_formats::trace::action::Action;
+use delay_formats::event::Verb;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 /// In pixels: a row, the column of step numbers, and what the lanes share unless they are very few or very many.
@@ -83,7 +83,7 @@ fn picture(diagram: &Diagram, heading: Option<&str>, rows: &[Row], messages: &[M
             }
             ol.rows {
                 @for row in rows {
-                    li class=(class(row.kind)) title=[&row.source] data-step=(row.step) data-told[row.action() == Action::Announces] {
+                    li class=(class(row.kind)) title=[&row.source] data-step=(row.step) data-told[row.action.verb.is_announcement()] {
                         b { (row.subject()) } " " span { (row.text) }
                         @if let Some(place) = &row.place { " " small { (place) } }
                     }
@@ -146,8 +146,9 @@ fn lifeline(diagram: &Diagram, rows: &[Row], lane: usize) -> String {
     let mut parts = Vec::new();
     let mut since = None;
     for (at, row) in rows.iter().enumerate() {
-        let action = row.action();
-        if action == Action::Crashes(name) || (row.actor == name && matches!(action, Action::Ends | Action::IsAborted))
+        let action = &row.action;
+        if action.verb == Verb::Crashes && action.object == name
+            || row.actor == name && matches!(action.verb, Verb::Ends | Verb::IsAborted)
         {
             parts.extend(since.take().map(|since| format!("M{x} {since}V{}", y(at))));
         } else if action.starts(name)
@@ -179,7 +180,7 @@ fn arrow(diagram: &Diagram, message: &Message) -> Markup {
 
 fn mark(row: &Row, x: usize, y: usize) -> Markup {
     html! {
-        @if row.kind == Kind::Fault && !matches!(row.action(), Action::Restarts(_)) {
+        @if row.kind == Kind::Fault && row.action.verb != Verb::Restarts {
             path.cross.fault d={ "M" (x - 5) " " (y - 5) "l10 10m0 -10l-10 10" } {}
         } @else {
             circle class=(class(row.kind)) cx=(x) cy=(y) r="4" {}

@@ -1,9 +1,9 @@
-//! Pairs each receive with its send. A trace has no message ids, so this goes by the wording of events.
+//! Pairs each receive with its send. A trace has no message ids, so this goes by the values and mailboxes of events.
 //!
 //! Invariant: where several sends fit and the order of a channel does not decide, the oldest is taken and marked as a guess.
 
 use super::row::{Kind, Row};
-use delay_formats::trace::action::{self, Action, Receipt};
+use delay_formats::event::{Receipt, Verb};
 use std::collections::{BTreeMap, VecDeque};
 
 /// One copy of a message.
@@ -43,8 +43,8 @@ enum Clue<'a> {
 struct Matcher<'a> {
     rows: &'a [Row],
     messages: Vec<Message>,
-    /// By `VALUE to MAILBOX`, unsplit, because both parts may hold ` to `.
-    equal: BTreeMap<&'a str, Equal>,
+    /// By the route of the messages.
+    equal: BTreeMap<String, Equal>,
     /// The task that receives on an endpoint of another name.
     owners: BTreeMap<&'a str, &'a Row>,
 }
@@ -53,10 +53,8 @@ struct Matcher<'a> {
 pub(super) fn connect(rows: &mut [Row]) -> Vec<Message> {
     let owners = rows
         .iter()
-        .filter_map(|row| match row.action() {
-            Action::Receives(received) => Some((action::endpoint(received)?, row)),
-            _ => None,
-        })
+        .filter(|row| row.action.verb == Verb::ReceivesOn)
+        .map(|row| (row.action.object.as_str(), row))
         .collect();
     let mut matcher = Matcher { rows, owners, ..Matcher::default() };
     for at in 0..rows.len() {
@@ -77,32 +75,36 @@ pub(super) fn connect(rows: &mut [Row]) -> Vec<Message> {
 impl<'a> Matcher<'a> {
     fn read(&mut self, at: usize) -> Option<()> {
         let row = &self.rows[at];
-        match (row.kind, row.action()) {
-            (Kind::Event, Action::Sends(key)) => self.send(key, at),
-            (Kind::Event, Action::Receives(rest)) => self.receive(rest, at),
-            (Kind::Fault, Action::Loses(key)) => self.end(key, Clue::Step(row.sent.unwrap_or(row.step)), at),
-            (Kind::Fault, Action::Duplicates(key)) => self.duplicate(key, at),
+        let key = row.action.route(&row.action.object);
+        match (row.kind, row.action.verb) {
+            (Kind::Event, Verb::Sends) => {
+                self.send(key, at);
+                Some(())
+            }
+            (Kind::Event, _) => self.receive(at),
+            (Kind::Fault, Verb::Loses) if !row.action.is_scripted => {
+                self.end(&key, Clue::Step(row.sent.unwrap_or(row.step)), at)
+            }
+            (Kind::Fault, Verb::Duplicates) => self.duplicate(&key, at),
             _ => None,
         }
     }
 
-    fn send(&mut self, key: &'a str, at: usize) -> Option<()> {
-        let (value, mailbox) = action::route(key)?;
+    fn send(&mut self, key: String, at: usize) {
+        let (value, mailbox) = (self.rows[at].action.value.clone(), self.rows[at].action.object.clone());
         let equal = self.equal.entry(key).or_default();
         equal.latest = self.messages.len();
         equal.pending.push_back(equal.latest);
         // Each receiver of a broadcast has a position of its own, which a trace does not tell.
-        let is_guess = action::is_broadcast(mailbox);
-        let (value, mailbox) = (value.to_owned(), mailbox.to_owned());
+        let is_guess = mailbox.strip_prefix("broadcast").is_some_and(|rest| rest.starts_with([' ', '@']));
         self.messages.push(Message { value, mailbox, sent: at, since: at, ended: None, is_guess });
-        Some(())
     }
 
-    fn receive(&mut self, rest: &str, at: usize) -> Option<()> {
+    fn receive(&mut self, at: usize) -> Option<()> {
         let row = &self.rows[at];
-        action::receipts(rest, &row.actor).find_map(|Receipt { route, from }| {
-            let clue = from.map_or(Clue::Oldest, |from| row.sent.map_or(Clue::From(from), Clue::Step));
-            self.end(&route, clue, at)
+        row.action.receipts(&row.actor).into_iter().find_map(|Receipt { mailbox, sender }| {
+            let clue = sender.map_or(Clue::Oldest, |from| row.sent.map_or(Clue::From(from), Clue::Step));
+            self.end(&row.action.route(mailbox), clue, at)
         })
     }
 

@@ -12,10 +12,11 @@ pub(crate) mod text;
 use crate::report::printable::printable;
 use delay_formats::{
     coverage::count,
+    event::{Action, Connection, Event, FAULTS, LOOP, Mark, Verb},
+    report::Report,
     trace::{
         Trace, Verdict,
-        action::{self, Action, FAULTS, LOOP},
-        notes::{Connection, Mark, MonitorState, Note, Notes},
+        notes::{MonitorState, Notes},
     },
 };
 use messages::Message;
@@ -47,9 +48,9 @@ pub(crate) struct Diagram {
 impl Diagram {
     /// The diagram of `trace`.
     pub(crate) fn of(trace: &Trace, notes: &Notes) -> Self {
-        let is_unchanged = trace.explorer.starts_with(delay_sim::wire::Settings::PREFIX);
-        let mut rows = if is_unchanged { unchanged_rows(&notes.events) } else { rows(trace, notes) };
-        let mut passing = notes.passing.as_ref().map(|passing| unchanged_rows(&passing.events));
+        let is_unchanged = trace.is_unchanged();
+        let mut rows = rows(trace, notes);
+        let mut passing = notes.passing.as_ref().map(|passing| passing.events.iter().map(Row::of).collect::<Vec<_>>());
         let lanes = assign_lanes(rows.iter_mut().chain(passing.iter_mut().flatten()).collect(), is_unchanged);
         let messages = messages::connect(&mut rows);
         // A loop fails as a whole, and a fault keeps its own mark.
@@ -69,7 +70,7 @@ impl Diagram {
         Self {
             test: printable(&trace.test.to_string()),
             summary: printable(&summary),
-            violation: notes.violation.iter().map(|line| printable(line)).collect(),
+            violation: lines(&notes.head),
             lanes,
             rows,
             messages,
@@ -79,7 +80,7 @@ impl Diagram {
                 .map(|state| MonitorState { text: one_line(&state.text), ..*state })
                 .collect(),
             is_unchanged,
-            why: notes.passing.iter().flat_map(|passing| &passing.why).map(|line| printable(line)).collect(),
+            why: notes.passing.iter().flat_map(|passing| lines(&passing.why)).collect(),
             passing,
         }
     }
@@ -100,40 +101,32 @@ impl Diagram {
 }
 
 impl Row {
-    fn of(line: &Note) -> Self {
-        let action = Action::of(&line.text);
-        let (kind, actor) = match line.process.as_str() {
-            FAULTS => (Kind::Fault, ""),
-            LOOP => (Kind::Loop, ""),
-            actor if action.node().is_some() => (Kind::Fault, actor),
-            actor if action == Action::Announces => (Kind::Announcement, actor),
-            actor => (Kind::Event, actor),
+    fn of(event: &Event) -> Self {
+        let Event { step, process, action, place, source, sent, connection, mark, .. } = event;
+        let kind = match mark {
+            Some(Mark::Fault) => Kind::Fault,
+            Some(Mark::Delay) => Kind::Delay,
+            Some(Mark::Difference) => Kind::Difference,
+            _ if process == FAULTS || action.node().is_some() => Kind::Fault,
+            _ if process == LOOP => Kind::Loop,
+            _ if action.verb.is_announcement() => Kind::Announcement,
+            _ => Kind::Event,
         };
+        let [value, object, peer] = [&action.value, &action.object, &action.peer].map(|text| one_line(text));
         Self {
-            place: line.place.as_deref().map(printable),
-            sent: line.sent,
-            ..Self::new(line.step, kind, actor, &line.text)
-        }
-    }
-
-    fn new(step: u64, kind: Kind, actor: &str, text: &str) -> Self {
-        Self {
-            step,
-            actor: printable(actor),
-            text: one_line(text),
+            step: *step,
+            actor: if process == FAULTS || process == LOOP { String::new() } else { printable(process) },
+            text: one_line(&action.to_string()),
+            action: Action { value, object, peer, ..action.clone() },
             kind,
-            place: None,
-            source: None,
-            connection: None,
+            place: place.as_deref().map(printable),
+            source: source.as_ref().map(|it| it.lines().map(printable).collect::<Vec<_>>().join("\n")),
+            connection: connection.as_ref().map(|it| Connection { server: printable(&it.server), ..*it }),
             route: None,
-            sent: None,
+            sent: *sent,
             lane: None,
             message: None,
         }
-    }
-
-    fn action(&self) -> Action<'_> {
-        Action::of(&self.text)
     }
 
     /// If it uses a connection: its own lane, that of the connection, and the lane at which its arrow ends.
@@ -157,6 +150,10 @@ impl Row {
     }
 }
 
+fn lines(report: &Report) -> Vec<String> {
+    report.to_string().lines().map(printable).collect()
+}
+
 fn one_line(text: &str) -> String {
     printable(&text.lines().map(str::trim).collect::<Vec<_>>().join(" "))
 }
@@ -164,36 +161,19 @@ fn one_line(text: &str) -> String {
 /// The events, with each deviation before the step that it chose.
 fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
     let mut rows = Vec::new();
-    // An execution that left its trace was not made by the trace's deviations.
-    let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass);
+    // An execution that left its trace was not made by the trace's deviations. Those of an unchanged test have events of their own.
+    let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass) && !trace.is_unchanged();
     let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed).peekable();
     for line in &notes.events {
         while let Some((deviation, mover)) = deviations.next_if(|(deviation, _)| u64::from(deviation.step) < line.step)
         {
-            let text = format!("{}: now {mover}", count(deviation.delays.into(), "delay"));
-            rows.push(Row::new(u64::from(deviation.step) + 1, Kind::Delay, "", &text));
+            let action = Verb::Other.with(format!("{}: now {mover}", count(deviation.delays.into(), "delay")));
+            let step = u64::from(deviation.step) + 1;
+            rows.push(Row::of(&Event { step, action, mark: Some(Mark::Delay), ..Event::default() }));
         }
         rows.push(Row::of(line));
     }
     rows
-}
-
-/// The events of an unchanged test, whose deviations have events of their own.
-fn unchanged_rows(events: &[Note]) -> Vec<Row> {
-    let row = |note: &Note| {
-        let row = Row::of(note);
-        let kind = match note.mark {
-            Some(Mark::Fault) => Kind::Fault,
-            Some(Mark::Delay) => Kind::Delay,
-            Some(Mark::Difference) => Kind::Difference,
-            None if action::is_delay(&note.text) => Kind::Delay,
-            None => row.kind,
-        };
-        let source = note.source.as_ref().map(|it| it.lines().map(printable).collect::<Vec<_>>().join("\n"));
-        let connection = note.connection.as_ref().map(|it| Connection { server: printable(&it.server), ..*it });
-        Row { kind, source, connection, ..row }
-    };
-    events.iter().map(row).collect()
 }
 
 /// Puts each row in its lane and returns the names of the lanes.
@@ -207,7 +187,7 @@ fn assign_lanes(mut rows: Vec<&mut Row>, is_unchanged: bool) -> Vec<String> {
         lane
     };
     for row in &mut rows {
-        let name = row.action().node().filter(|_| !is_unchanged).unwrap_or(&row.actor);
+        let name = row.action.node().filter(|_| !is_unchanged).unwrap_or(&row.actor);
         let is_server = row.connection.as_ref().is_some_and(|connection| connection.server == name);
         row.lane = (!name.is_empty() && !is_server).then(|| lane_of(name));
     }

@@ -1,6 +1,6 @@
 //! One row of a diagram.
 
-use delay_formats::trace::notes::Connection;
+use delay_formats::event::{Action, Connection};
 
 /// An event, or a deviation from the explorer's order.
 #[derive(Debug)]
@@ -8,6 +8,8 @@ pub(super) struct Row {
     pub(super) step: u64,
     /// Empty if no task did it.
     pub(super) actor: String,
+    pub(super) action: Action,
+    /// The sentence of the action, on one line.
     pub(super) text: String,
     pub(super) kind: Kind,
     /// `file:line`.

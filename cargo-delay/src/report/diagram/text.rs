@@ -4,7 +4,7 @@ use super::{Diagram, Kind, Row};
 use crate::report::style::{ERROR, FAULT, WARNING};
 use anstyle::Style;
 use console::measure_text_width;
-use delay_formats::trace::wrap::wrap;
+use delay_formats::report::wrap;
 
 const LANE: &str = "|  ";
 

@@ -26,7 +26,7 @@ pub(super) fn test_minimising(test: &Test, Failing { text, elapsed_ms }: &Failin
 
 pub(super) fn test_finished(test: &Test, run: &TestRun) -> Value {
     let finished = run.story.finished.as_ref();
-    let finding = |Finding { title, report, trace_path, replay }: &Finding| json!({ "title": title, "report": report, "trace": trace_path, "replay": replay });
+    let finding = |Finding { title, report, trace_path, replay }: &Finding| json!({ "title": title, "report": report.to_string(), "trace": trace_path, "replay": replay });
     let set_aside = |SetAside { reason, schedules, title, trace_path, replay }: &SetAside| json!({ "reason": reason, "schedules": schedules, "title": title, "trace": trace_path, "replay": replay });
     json!({
         "type": "test-finished",

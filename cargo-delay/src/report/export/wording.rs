@@ -37,7 +37,8 @@ pub(super) fn message(run: &TestRun) -> String {
 
 /// The message, the schedules, what was covered and the warnings, each once.
 pub(super) fn description(run: &TestRun) -> String {
-    let mut parts: Vec<&str> = run.story.findings.iter().map(|finding| finding.report.trim_end()).collect();
+    let reports: Vec<String> = run.story.findings.iter().map(|finding| finding.report.to_string()).collect();
+    let mut parts: Vec<&str> = reports.iter().map(|report| report.trim_end()).collect();
     let message = message(run);
     let is_new = |parts: &[&str], text: &str| !parts.iter().any(|part| part.contains(text));
     if is_new(&parts, &message) && !coverage(run).starts_with(&message) {

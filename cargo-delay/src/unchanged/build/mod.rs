@@ -12,15 +12,7 @@ pub(crate) mod rustc;
 mod simulator;
 
 use crate::{
-    build::{
-        self,
-        binary::TestBinary,
-        instrument,
-        proof::Proof,
-        toolchain::Toolchain,
-        workspace::Workspace,
-        wrapper::{self, lock_build},
-    },
+    build::{self, binary::TestBinary, instrument, workspace::Workspace, wrapped::Wrapped},
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
     suite::job::Optimised,
@@ -28,12 +20,7 @@ use crate::{
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
 use simulator::Simulator;
-use std::{
-    ffi::OsString,
-    fs::File,
-    io,
-    path::{self, Path},
-};
+use std::{ffi::OsString, path::Path};
 
 /// The result of a build.
 pub(super) struct Built {
@@ -56,31 +43,23 @@ pub(super) fn build(
         let targets = instrument::TARGETS.join(" and ");
         return Err(Error::Usage(format!("unchanged tests can be explored on {targets}, not on {target}")));
     }
-    let targets = workspace.target_directory();
-    let unusable = |error| Error::File { path: targets.to_owned(), error };
-    // No package can have this name, and each has a directory beside it.
-    let directory = path::absolute(targets.join("delay/.tokio")).map_err(unusable)?;
-    let toolchain = Toolchain::of(&workspace.config)?;
-    let _lock = prepare(targets, &directory, &toolchain).map_err(unusable)?;
+    // The flags hold the path of the simulator's directory, and so do the binaries.
+    let stamp = |directory: &Path| format!("{}\n{:?}\n{}", rustc::REVISION, rustc::flags(directory), patch::stamp());
+    let wrapped @ Wrapped { directory, toolchain, .. } = &Wrapped::lock(workspace, ".tokio", DIRECTORY_ENV, stamp)?;
     let moved_lockfile = workspace.config.lockfile.clone().filter(|_| toolchain.can_move_lockfile());
-    let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, &directory, arguments)?;
-    let variables = wrapper::variables(DIRECTORY_ENV, &directory, &workspace.config, &toolchain).map_err(unusable)?;
+    let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, directory, arguments)?;
     let cargo = |arguments: &CargoArgs| {
-        // With `--target` the wrapper can tell build scripts and macros from the code under test.
-        let mut command = build::command(packages, &arguments.building_for(target, &directory.join("build")), output);
-        command.envs(variables.clone());
+        let mut command = wrapped.cargo(packages, arguments, output);
         command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
         command.envs(libraries::variables());
-        let hot = Optimised::read(optimise::list(&directory)).crates;
+        let hot = Optimised::read(optimise::list(directory)).crates;
         command.envs(hot.iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
         command
     };
-    let simulator = Simulator { directory: &directory, config: &workspace.config, toolchain: &toolchain, arguments };
+    let simulator = Simulator { directory, config: &workspace.config, toolchain, arguments };
     let products = simulator.build_beside(output, || build::run_cargo(cargo(arguments)))?;
     // The proof comes last, because the probe needs the simulator.
-    Proof { workspace, arguments, toolchain: &toolchain, directory: &directory }.ensure(&probe::PROBE, |cargo| {
-        cargo.envs(variables.clone()).env(optimise::variable(probe::HOT_CRATE), optimise::HOT);
-    })?;
+    wrapped.prove(&probe::PROBE, arguments, &[(&optimise::variable(probe::HOT_CRATE), optimise::HOT)])?;
     let mut binaries = build::binaries(workspace, &products, arguments, |_| true);
     // The unit tests of a macro are built for the host, without the simulator.
     for binary in binaries.extract_if(.., |binary| !binary.path.starts_with(directory.join("build").join(target))) {
@@ -97,24 +76,11 @@ pub(super) fn build(
         binary.variables.retain(|(name, _)| name != build::INSTA_OUTPUT);
     }
     // The build may have added to the list.
-    let optimised = Optimised::read(optimise::list(&directory));
+    let optimised = Optimised::read(optimise::list(directory));
     Ok(Built {
         binaries,
         replaced_tokio: lockfile.replaced_tokio.clone(),
         optimised,
         libraries: products.libraries.into_keys().collect(),
     })
-}
-
-/// Makes the directory of the build, and returns its lock.
-fn prepare(targets: &Path, directory: &Path, toolchain: &Toolchain) -> io::Result<File> {
-    // Binaries hold the path of the simulator's directory.
-    let stamp = format!(
-        "{toolchain:?}\n{}\n{}\n{:?}\n{}",
-        rustc::REVISION,
-        directory.display(),
-        rustc::flags(directory),
-        patch::stamp()
-    );
-    lock_build(targets, directory, &stamp)
 }

@@ -11,7 +11,9 @@ use super::{
 };
 use crate::build::{
     instrument::{HOOKED, READABLE, is_debuggable, required_analysis},
-    wrapper::{NO_LINTS, compiler_words, is_local, run_compiler, value},
+    wrapper::{
+        NO_LINTS, codegen_option, compiler_words, has, is_local, is_optimised, links, output_stem, run_compiler, value,
+    },
 };
 use std::{
     env,
@@ -62,22 +64,9 @@ pub(super) fn flags(directory: &Path) -> Vec<String> {
     fixed.map(str::to_owned).chain(linking).collect()
 }
 
-/// The value of the last `-C NAME=VALUE`, which is the one that counts. A flag without a value gives an empty text.
-fn codegen_option<'a>(words: &'a [OsString], name: &str) -> Option<&'a str> {
-    let option = |pair: &'a [OsString]| match (pair[0].to_str()?, pair[1].to_str()?) {
-        ("-C" | "--codegen", option) => Some(option),
-        (_, "-O") => Some("opt-level=3"),
-        (_, word) => word.strip_prefix("-C").or_else(|| word.strip_prefix("--codegen=")),
-    };
-    let mut options = words.windows(2).filter_map(option).map(|option| option.split_once('=').unwrap_or((option, "")));
-    options.rfind(|(key, _)| key.replace('_', "-") == name).map(|(_, value)| value)
-}
-
 /// Where rustc tells cargo which files it has read. `None` if the call only asks the compiler something.
 fn dep_info_file(words: &[OsString]) -> Option<PathBuf> {
-    let (name, suffix) = (value(words, "--crate-name")?, codegen_option(words, "extra-filename").unwrap_or_default());
-    let is_emitted = words.iter().any(|word| word.to_string_lossy().starts_with("--emit=dep-info"));
-    is_emitted.then_some(Path::new(value(words, "--out-dir")?).join(format!("{name}{suffix}.d")))
+    has(words, "--emit=dep-info").then_some(Path::new(value(words, "--out-dir")?).join(output_stem(words) + ".d"))
 }
 
 /// Puts a copy with hooks in the place of the sources, if they are tokio's. Returns the original directory and the copy.
@@ -130,19 +119,8 @@ fn link_statically(words: &mut Vec<OsString>) {
     }
 }
 
-fn is_optimised(words: &[OsString]) -> bool {
-    codegen_option(words, "opt-level").is_some_and(|level| level != "0")
-}
-
-/// Whether rustc will call the linker, which needs the simulator.
-fn links(words: &[OsString]) -> bool {
-    let mut kinds = words.windows(2).filter(|pair| pair[0] == "--crate-type").map(|pair| &pair[1]).peekable();
-    kinds.peek().is_none() || kinds.any(|kind| kind != "lib" && kind != "rlib")
-}
-
 /// Settles the optimisation, the assertions and the libraries of a crate under test. Returns the flags that have to come last.
 fn instrument(words: &mut Vec<OsString>, directory: &Path) -> Vec<String> {
-    let has = |words: &[OsString], part: &str| words.iter().any(|word| word.to_string_lossy().contains(part));
     // Inlined into the runtime, a task's code would count as tokio's and get no delays. Other dependencies stay optimised.
     if is_local(words) || value(words, "--crate-name") == Some("tokio") || has(words, "/libtokio-") {
         keep_assertions(words);

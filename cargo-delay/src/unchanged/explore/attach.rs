@@ -8,10 +8,7 @@ use super::{
 };
 use crate::{cli::attach::AttachArgs, exit::code::Code};
 use delay_driver::execution::Execution;
-use delay_formats::{
-    protocol::ReplayOutcome,
-    trace::{action::Action, notes::Note},
-};
+use delay_formats::{event::Event, protocol::ReplayOutcome};
 use delay_sim::{
     access::ACCESS_ENV,
     wire::{Kind, Limits, REQUEST_ENV, Schedule},
@@ -25,12 +22,12 @@ use std::{
 
 const HELP: &str = "Enter or n: next, a number or /text: go there, t: tasks, c: continue, q: quit";
 
-fn line(Note { step, process, text, place, .. }: &Note) -> String {
-    format!("{step:7}  {process}  {text}  {}", place.as_deref().unwrap_or_default()).trim_end().to_owned()
+fn line(Event { step, process, action, place, .. }: &Event) -> String {
+    format!("{step:7}  {process}  {action}  {}", place.as_deref().unwrap_or_default()).trim_end().to_owned()
 }
 
 /// The first note from `from` on that has the text, or the first of all that is not before that step.
-fn find(notes: &[Note], from: usize, wanted: &str) -> Option<usize> {
+fn find(notes: &[Event], from: usize, wanted: &str) -> Option<usize> {
     if let Ok(step) = wanted.parse::<u64>() {
         return notes.iter().position(|note| note.step >= step);
     }
@@ -83,7 +80,7 @@ impl Session<'_> {
     }
 
     /// Shows the notes and prints up to `stop`, and goes on as standard input says.
-    fn step(&self, execution: &Execution, notes: &[Note], mut stop: usize) -> io::Result<()> {
+    fn step(&self, execution: &Execution, notes: &[Event], mut stop: usize) -> io::Result<()> {
         let printed = |at: usize| {
             let is_earlier = |step: u32| notes.get(at).is_none_or(|note| u64::from(step) < note.step);
             let last = execution.events.iter().rfind(|event| event.kind == Kind::Print && is_earlier(event.step));
@@ -95,7 +92,7 @@ impl Session<'_> {
             (at, shown) = if stop < at { (0, 0) } else { (at, shown) };
             for (next, note) in (at + 1..).zip(&notes[at..stop]) {
                 writeln!(io::stdout(), "{}", line(note))?;
-                let until = if Action::of(&note.text) == Action::Panics { shown } else { printed(next).max(shown) };
+                let until = if note.action.verb.is_panic() { shown } else { printed(next).max(shown) };
                 print_output(execution, self.job, std::mem::replace(&mut shown, until)..until)?;
             }
             at = stop;

@@ -3,9 +3,9 @@
 use crate::suite::job::Job;
 use delay_driver::budget::Budget;
 use delay_formats::{
+    overrides::variable,
     protocol::{ErrorKind, Overrides, Terms},
     settings::{ConfigError, Limits, either},
-    variables,
 };
 use delay_sim::wire::{Explorer, mix, mix_bytes};
 use std::{fs, time::Duration};
@@ -18,38 +18,39 @@ const SEED_BITS: u32 = 36;
 
 /// The budget of the search, and the terms on which the runner ends a process that exceeds its budget.
 pub(super) fn resolve(flags: &Overrides, job: &Job) -> Result<(Budget, Terms), ConfigError> {
+    let settings = flags.clone().or_variables(variable)?;
     let limits = Limits {
         memory: job.policy.max_memory,
-        run_memory: variables::MAX_MEMORY.read_unless(flags.max_memory)?,
-        processes: flags.processes,
+        run_memory: settings.max_memory,
+        processes: settings.processes,
         ..Limits::default()
     };
     let process_memory = limits.process_memory();
     // Each test has a seed of its own, or two tests would draw the same names for their files.
     let test_name = mix_bytes(0, format!("{} {}", job.binary_id, job.path));
     let mut budget = Budget {
-        time: variables::BUDGET.read_unless(flags.budget_ms)?.or(job.policy.budget_ms).map(Duration::from_millis),
+        time: settings.budget_ms.or(job.policy.budget_ms).map(Duration::from_millis),
         run_share: job.turn.map_or(Duration::MAX, |turn| turn.share()),
         spent: job.turn.map_or(Duration::ZERO, |turn| turn.spent),
         is_first_pass: job.turn.is_some_and(|turn| turn.is_first_pass),
-        samples: variables::SAMPLES.read_unless(flags.samples)?.or(job.policy.samples),
-        max_delays: variables::MAX_DELAYS.read_unless(flags.max_delays)?,
+        samples: settings.samples.or(job.policy.samples),
+        max_delays: settings.max_delays,
         memory: process_memory.min(limits.test_memory()),
-        seed: mix(test_name, variables::SEED.read_unless(flags.seed)?.unwrap_or(0)) >> (u64::BITS - SEED_BITS),
-        shard: variables::SHARD.read_unless(flags.shard)?.unwrap_or_default(),
-        explorer: variables::EXPLORER.read_unless(flags.explorer.clone())?.as_deref().map(explorer).transpose()?,
+        seed: mix(test_name, settings.seed.unwrap_or(0)) >> (u64::BITS - SEED_BITS),
+        shard: settings.shard.unwrap_or_default(),
+        explorer: settings.explorer.as_deref().map(explorer).transpose()?,
         ..Budget::default()
     };
-    if let Some(steps) = variables::MAX_STEPS.read_unless(flags.max_steps)? {
+    if let Some(steps) = settings.max_steps {
         budget.limit_steps(steps);
     }
-    let on_inconclusive = variables::ON_INCONCLUSIVE.read_unless(flags.inconclusive.clone())?;
     let after_budget = budget.execution_time(Duration::MAX).saturating_mul(EXECUTIONS_AFTER_BUDGET);
     // To report a finding, this process reads the binary and indexes its debug information.
     let debug_information = fs::metadata(&job.binary).map_or(0, |file| 2 * file.len());
     let terms = Terms {
+        budget_ms: budget.time.map(|time| time.as_millis() as u64),
         expects_failure: job.policy.expects_failure,
-        error_if_open: (on_inconclusive.as_deref() == Some("deny")).then_some(ErrorKind::Inconclusive),
+        error_if_open: (settings.inconclusive.as_deref() == Some("deny")).then_some(ErrorKind::Inconclusive),
         ..Terms::new(
             budget.baseline_time().saturating_add(after_budget),
             process_memory.saturating_add(debug_information),
@@ -61,6 +62,6 @@ pub(super) fn resolve(flags: &Overrides, job: &Job) -> Result<(Budget, Terms), C
 fn explorer(name: &str) -> Result<Explorer, ConfigError> {
     name.parse().map_err(|_| {
         let known: Vec<String> = Explorer::ALL.iter().map(ToString::to_string).collect();
-        ConfigError::new(variables::EXPLORER.name, name, &either(&known.iter().map(String::as_str).collect::<Vec<_>>()))
+        ConfigError::new("DELAY_EXPLORER", name, &either(&known.iter().map(String::as_str).collect::<Vec<_>>()))
     })
 }

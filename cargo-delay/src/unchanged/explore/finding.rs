@@ -18,6 +18,7 @@ use delay_driver::{
 use delay_formats::{
     numbers::count,
     protocol::{self, Event, Verdict, quoted, suggested},
+    report::Row,
     symptom,
 };
 use delay_sim::wire::{Fact, Injection, Schedule};
@@ -204,7 +205,8 @@ impl Session<'_> {
             page.push_paragraph(part);
         }
         let (title, trace_path) = (self.unique_title(story.title()), Some(path.display().to_string()));
-        let report = page.fit(REPORT_ROWS).join("\n").replacen(&story.title(), &title, 1) + "\n";
+        let mut report = page.fit(REPORT_ROWS);
+        report.rows[0] = Row::verbatim(&title);
         if let Some(key) = pair_key(found) {
             self.emitter.send(Event::Cause { title: title.clone(), key });
         // One crash point can leave many states of the disk.

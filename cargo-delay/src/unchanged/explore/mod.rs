@@ -17,6 +17,7 @@ mod names;
 mod pasted_test;
 mod profile;
 mod saved_directory;
+mod saved_incident;
 mod server;
 mod session;
 mod sharing;

@@ -12,7 +12,7 @@ use delay_driver::{
     driver::{Driver, Runner as _},
     execution::Execution,
 };
-use delay_formats::protocol::{Emitter, ErrorKind, Overrides, Terms, Verdict};
+use delay_formats::protocol::{Emitter, ErrorKind, Overrides, Summary, Terms, Verdict};
 use std::{io, mem, path::Path, rc::Rc};
 
 /// The result of a request.
@@ -20,8 +20,8 @@ pub(super) struct Ended {
     pub(super) verdict: Verdict,
     /// The whole statement, for `-v` and the JSON.
     pub(super) details: String,
-    /// One line, if the details are more than that.
-    pub(super) summary: Option<String>,
+    /// The short form, if the details are more than one line.
+    pub(super) summary: Option<Summary>,
 }
 
 impl Ended {
@@ -99,6 +99,6 @@ impl<'a> Session<'a> {
         } else {
             Verdict::Unfinished
         };
-        Ended { verdict, details: details.to_owned(), summary: Some(cause.to_owned()) }
+        Ended { verdict, details: details.to_owned(), summary: Some(cause.to_owned().into()) }
     }
 }

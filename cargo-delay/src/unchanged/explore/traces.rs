@@ -2,7 +2,7 @@
 
 use super::{
     finding::FOUND_BY_A_PIN,
-    incident::{Absence, BEFORE_LABEL, incident_of},
+    saved_incident::{BEFORE_LABEL, incident_of},
     server::print_output,
     session::{Ended, Session},
     story::{NEEDS_VARIABLES, Story, why::Why},
@@ -13,12 +13,9 @@ use delay_driver::{
     minimise::Finding,
 };
 use delay_formats::{
-    protocol::{self, ErrorKind, Event, PinVerdict, ReplayOutcome, Replayed, Verdict},
-    trace::{
-        self, Line, Trace,
-        notes::{Note, Notes},
-        pin, text,
-    },
+    event,
+    protocol::{self, Event, PinState, ReplayOutcome, Replayed, Verdict},
+    trace::{self, Line, Trace, notes::Notes, pin, text},
 };
 use delay_sim::wire::{Rule, Schedule, Taken};
 use std::{
@@ -39,7 +36,7 @@ impl Session<'_> {
     #[expect(clippy::default_trait_access, reason = "settings of the engine, whose types the command does not know")]
     fn trace(&self, schedule: &Schedule, story: &Story<'_>) -> Trace {
         let deviations: Vec<_> = story.execution.taken.iter().map(saved).collect();
-        let line = |Note { step, process, text, .. }| Line { step, process, text };
+        let line = |event::Event { step, process, action, .. }| Line { step, process, text: action.saved() };
         Trace {
             test: self.job.test_name(),
             explorer: schedule.settings.to_string(),
@@ -85,9 +82,12 @@ impl Session<'_> {
     fn renew_notes(&self, trace: &Trace, story: &Story<'_>) {
         let notes = story.diagram_notes(trace, None);
         let is_current = |old: Notes| {
-            let sources: HashMap<_, _> = old.events.iter().map(|it| ((it.step, &it.text), &it.source)).collect();
+            let sources: HashMap<_, _> = old.events.iter().map(|it| ((it.step, &it.action), &it.source)).collect();
             old.passing.is_some()
-                && notes.events.iter().all(|it| sources.get(&(it.step, &it.text)).is_none_or(|old| **old == it.source))
+                && notes
+                    .events
+                    .iter()
+                    .all(|it| sources.get(&(it.step, &it.action)).is_none_or(|old| **old == it.source))
         };
         if !Notes::load(&self.job.traces, trace).is_some_and(is_current) {
             let _ = notes.save(&self.job.traces, trace);
@@ -143,22 +143,14 @@ impl Session<'_> {
             seen = format!("{seen}\n{note}");
         }
         let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
-        Replayed {
-            outcome,
-            recorded,
-            seen,
-            report: story.report(schedule, None, REPLAY_ROWS).fit(REPLAY_ROWS).join("\n"),
-        }
+        Replayed { outcome, recorded, seen, report: story.report(schedule, None, REPLAY_ROWS).fit(REPLAY_ROWS) }
     }
 
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
         let (then, staged) = self.load_and_run(path)?;
-        match self.absence(&then, &staged)? {
-            Some(Absence { why, is_stale: true }) => {
-                return Ok(Ended::new(Verdict::Error { kind: ErrorKind::Diverged, message: why }, ""));
-            }
-            Some(Absence { why, .. }) => self.emitter.send(Event::Note { text: why }),
-            None => {}
+        if let Some(state) = self.absence(&then, &staged)? {
+            self.tell_pin(pin::name(&then), state, path);
+            return Ok(Ended::new(Verdict::Passed, ""));
         }
         let (schedule, execution) = &staged.run;
         let now = if staged.fails || staged.missing.is_none() && execution.passes() {
@@ -194,8 +186,7 @@ impl Session<'_> {
         for pin::Pin { name, path, trace } in pins.pins {
             self.emitter.send(Event::Terms(self.terms.clone()));
             let staged = self.stage(&incident_of(&trace)?, &trace)?;
-            let verdict = self.judge_pin(&self.job.shown(&path), &trace, &staged)?;
-            self.emitter.send(Event::Pin(protocol::Pin { name, verdict, path: path.display().to_string() }));
+            self.tell_pin(name, self.judge_pin(&trace, &staged)?, &path);
             let Staged { run: (schedule, execution), fails, other_failures, .. } = staged;
             if fails && !self.add_failure(&Finding::new(schedule, execution, FOUND_BY_A_PIN))? {
                 return Ok(None);
@@ -205,24 +196,23 @@ impl Session<'_> {
         Ok(Some(others))
     }
 
-    /// The verdict on the pin at `path`. Also tells the user why a pin could not be checked.
-    fn judge_pin(&self, path: &str, trace: &Trace, staged: &Staged) -> io::Result<PinVerdict> {
+    fn judge_pin(&self, trace: &Trace, staged: &Staged) -> io::Result<PinState> {
         if let Outcome::Unknown(why) = &staged.run.1.outcome {
-            self.emitter.send(Event::Warning { text: format!("the pin {path} has no verdict: {why}") });
-            return Ok(PinVerdict::Diverged);
+            return Ok(PinState::Undecided { why: why.clone() });
         }
         Ok(match self.absence(trace, staged)? {
-            Some(Absence { why, is_stale: true }) => {
-                self.emitter.send(Event::Warning { text: protocol::stale_pin(path, &why) });
-                PinVerdict::Diverged
-            }
-            Some(Absence { why, .. }) => {
-                self.emitter.send(Event::Note { text: protocol::dormant_pin(path, &why) });
-                PinVerdict::Passes
-            }
-            None if staged.fails => PinVerdict::Fails,
-            None if trace.verdict == trace::Verdict::Fail && staged.other_failures.is_empty() => PinVerdict::Fixed,
-            None => PinVerdict::Passes,
+            Some(state) => state,
+            None if staged.fails => PinState::Fails,
+            None if trace.verdict == trace::Verdict::Fail && staged.other_failures.is_empty() => PinState::Fixed,
+            None => PinState::Passes,
         })
+    }
+
+    /// Sends the `state` of the pin at `path` to the runner, with a note or a warning if the pin could not be checked.
+    fn tell_pin(&self, name: String, state: PinState, path: &Path) {
+        if let Some(text) = state.remark(&self.job.shown(path)) {
+            self.emitter.send(if state.is_warned_of() { Event::Warning { text } } else { Event::Note { text } });
+        }
+        self.emitter.send(Event::Pin(protocol::Pin { name, state, path: path.display().to_string() }));
     }
 }

@@ -10,7 +10,7 @@ use delay_driver::{
     alone,
     execution::Execution,
     phases,
-    statement::{CLAUSE_SEPARATOR, Statement},
+    statement::Statement,
     survey::{Stop, Survey},
 };
 use delay_formats::{
@@ -213,18 +213,19 @@ impl Session<'_> {
         }
         let (summary, details) = (statement.summary(), statement.details());
         if !statement.doubts.is_empty() && (survey.risks.is_empty() || self.denies_inconclusive()) {
-            return Ok(self.inconclusive_because(&summary, &details));
+            return Ok(self.inconclusive_because(&summary.to_string(), &details));
         }
         survey.risks.sort_by(|a, b| a.risks.cmp(&b.risks));
         let Some(first) = survey.risks.first() else {
             return Ok(Ended { verdict: Verdict::Passed, details, summary: Some(summary) });
         };
         self.report_risks(&survey.risks)?;
-        let baseline = statement.summary_beside_risk();
+        let mut summary = statement.summary_beside_risk();
+        summary.clauses.insert(0, first.origin.clone());
         Ok(Ended {
             verdict: if policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(first.risk_names()) },
             details: format!("{}\napart from this risk, {details}", first.origin),
-            summary: Some(format!("{}{CLAUSE_SEPARATOR}{baseline}", first.origin)),
+            summary: Some(summary),
         })
     }
 }

@@ -8,6 +8,7 @@ mod list;
 #[cfg(delay_portable)]
 mod other_platforms;
 mod readme;
+mod reworded;
 mod screen_width;
 mod shards;
 mod show;

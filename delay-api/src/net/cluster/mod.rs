@@ -78,8 +78,8 @@ mod tls;
 mod wire;
 
 use super::{
-    Address, Delivery, Inner, Mail, Network, Route, Side,
-    outlet::{self, Deployed, Outlet},
+    Address, Delivery, Inner, Mail, Network, Route, Routes, Side,
+    outlet::{Deployed, Outlet},
     transport::{Tcp, Transport},
 };
 use crate::{backend, random::entropy};
@@ -217,9 +217,9 @@ impl Host {
         &self,
         queues: &BTreeMap<&str, Arc<Queue>>,
         mut others: BTreeMap<String, Other>,
-    ) -> (AllRoutes<M>, Arrivals<M>) {
+    ) -> (Routes<M>, Arrivals<M>) {
         let limits = &self.cluster.limits;
-        let mut routes = AllRoutes::default();
+        let mut routes = Routes::default();
         let mut inboxes = BTreeMap::new();
         for (name, node) in self.cluster.homes() {
             let address = Address::of(name);
@@ -243,8 +243,6 @@ impl Host {
         (routes, Arrivals { here, limits, inboxes, others })
     }
 }
-
-type AllRoutes<M> = delay_formats::hash::IdMap<usize, Route<Outlet<M>, outlet::Inlet<M>>>;
 
 /// What runs for a node's network. Dropped, it ends at once.
 pub(super) struct Hosting {

@@ -1,7 +1,7 @@
 //! Mirrors [`std::sync::atomic`]. Under test each ordering is `SeqCst`, and a weak exchange fails only for a reason.
 
 use crate::std::gate::{self, Gate, Usage};
-use delay_formats::hash::Fingerprint;
+use delay_formats::{event::Verb, hash::Fingerprint};
 pub use std::sync::atomic::{Ordering, compiler_fence, fence};
 use std::{fmt, sync::atomic as theirs};
 
@@ -21,7 +21,7 @@ fn access<V: Copy + PartialEq, R>(
         if is_changed {
             visit.wrote();
         }
-        visit.record(if is_changed { "writes to" } else { "reads" });
+        visit.record(if is_changed { Verb::WritesUnseen } else { Verb::Reads });
         return result;
     };
     let bits = |number: i128| number.cast_unsigned() as u64;
@@ -30,9 +30,9 @@ fn access<V: Copy + PartialEq, R>(
     }
     if is_changed {
         visit.set_version(|_| Fingerprint::of(delay_formats::hash::Domain::Version).with(bits(after)));
-        visit.record(format_args!("writes {after} over {before} in"));
+        visit.record_with(|| Verb::Overwrites.with(after.to_string()).with_peer(before.to_string()));
     } else {
-        visit.record(format_args!("reads {before} in"));
+        visit.record_with(|| Verb::ReadsValue.with(before.to_string()));
     }
     result
 }

@@ -3,6 +3,7 @@
 use super::lock::{Mutex, MutexGuard, map};
 use crate::std::gate::{self, Gate, Until, Usage, within};
 use delay_core::world::op::GateOp;
+use delay_formats::event::Verb;
 use std::{
     sync::{self as theirs, LockResult, PoisonError},
     time::{Duration, Instant},
@@ -53,7 +54,7 @@ impl Condvar {
         drop(guard);
         let is_called = visit.wait(Until::Called(actor), timeout);
         visit.change(GateOp::Seat(actor, false));
-        visit.record(if is_called { "is woken by" } else { "times out on" });
+        visit.record(if is_called { Verb::IsWoken } else { Verb::TimesOutOn });
         drop(visit);
         map(lock.lock(), |guard| (guard, WaitTimeoutResult(!is_called)))
     }
@@ -109,7 +110,7 @@ impl Condvar {
     pub fn notify_one(&self) {
         let Some(visit) = self.gate.visit("condvar", Usage::Write) else { return self.inner.notify_one() };
         let count = visit.look(|gate| gate.seated.len());
-        visit.record(if count == 0 { "notifies nobody on" } else { "notifies one on" });
+        visit.record(if count == 0 { Verb::NotifiesNobody } else { Verb::NotifiesOne });
         if count > 0 {
             let at = visit.choose(count);
             // In an execution that is run out, another may have come first.
@@ -124,7 +125,7 @@ impl Condvar {
     pub fn notify_all(&self) {
         let Some(visit) = self.gate.visit("condvar", Usage::Write) else { return self.inner.notify_all() };
         visit.change(GateOp::CallAll);
-        visit.record("notifies all on");
+        visit.record(Verb::NotifiesAll);
     }
 }
 

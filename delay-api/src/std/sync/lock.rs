@@ -2,7 +2,7 @@
 
 use crate::std::gate::{Gate, OnDrop, Until, Usage, Visit, surely, within};
 use delay_core::world::op::GateOp;
-use delay_formats::site::Site;
+use delay_formats::{event::Verb, site::Site};
 use std::{
     fmt,
     ops::{Deref, DerefMut},
@@ -22,7 +22,7 @@ pub(super) fn take(visit: &Visit, share: u32) {
     visit.set_word(|word| word + share);
     visit.change(GateOp::Hold(true));
     visit.read();
-    visit.record(if share == WRITER { "locks" } else { "locks for reading" });
+    visit.record(if share == WRITER { Verb::Locks } else { Verb::LocksForReading });
 }
 
 pub(super) fn give(visit: &Visit, share: u32) {
@@ -31,7 +31,7 @@ pub(super) fn give(visit: &Visit, share: u32) {
     }
     visit.set_word(|word| word.saturating_sub(share));
     visit.change(GateOp::Hold(false));
-    visit.record("unlocks");
+    visit.record(Verb::Unlocks);
 }
 
 pub(super) fn map<A, B>(result: LockResult<A>, f: impl FnOnce(A) -> B) -> LockResult<B> {
@@ -146,7 +146,7 @@ macro_rules! guard {
                 let (site, visit) = (Site::caller(), self.visit(Usage::Try));
                 if let Some(visit) = &visit {
                     if !visit.is($until) {
-                        visit.record("fails to lock");
+                        visit.record(Verb::FailsToLock);
                         return Err(TryLockError::WouldBlock);
                     }
                     take(visit, $share);

@@ -11,7 +11,7 @@ use super::{
 };
 pub use crate::std::thread::loan::Scope;
 use delay_core::{ids::Process, live::context::Context};
-use delay_formats::{hash::Fingerprint, site::Site};
+use delay_formats::{event::Verb, hash::Fingerprint, site::Site};
 pub use scoped::{ScopedJoinHandle, scope};
 pub use spawn::{Builder, JoinHandle, spawn};
 pub use std::thread::{Result, available_parallelism, panicking};
@@ -63,7 +63,7 @@ impl Thread {
             Side::Controlled(thread) => {
                 if let Some(visit) = thread.token.visit("park token", Usage::Write) {
                     visit.set_word(|_| 1);
-                    visit.record("gives");
+                    visit.record(Verb::Unparks);
                 }
             }
             Side::Std(thread) => thread.unpark(),
@@ -96,7 +96,7 @@ pub fn park_timeout(timeout: Duration) {
 fn park_at_most(timeout: Option<Duration>) {
     let Side::Controlled(thread) = current().0 else { return timeout.map_or_else(theirs::park, theirs::park_timeout) };
     if let Some(visit) = thread.token.visit("park token", Usage::Write) {
-        visit.record(if visit.wait(Until::Set(1), timeout) { "takes" } else { "times out on" });
+        visit.record(if visit.wait(Until::Set(1), timeout) { Verb::IsUnparked } else { Verb::TimesOutOn });
         visit.set_word(|_| 0);
     }
 }
@@ -113,7 +113,7 @@ pub fn sleep(duration: Duration) {
         within(|context| {
             // A loop that sleeps lets time pass, so it is no spin loop.
             context.polling.ops += 1;
-            context.record(site, |_| "has slept".to_owned());
+            context.record(site, |_| Verb::HasSlept);
         });
     }
 }

@@ -3,7 +3,7 @@
 use super::{Builder, JoinHandle, Result, Scope, Thread, spawn::take_result};
 use crate::std::gate::{Gate, Until, Usage, locked, surely, within};
 use delay_core::world::op::GateOp;
-use delay_formats::site::Site;
+use delay_formats::{event::Verb, site::Site};
 use std::{
     fmt, io,
     sync::{
@@ -83,7 +83,7 @@ impl Closing<'_> {
         if let Some(visit) = counts.gate.visit_at("scope", Usage::Take, self.1) {
             visit.try_wait(Until::Clear(u32::MAX), None);
             visit.read();
-            visit.record("leaves");
+            visit.record(Verb::LeavesScope);
         } else {
             drop(counts.has_ended.wait_while(locked(&counts.running), |running| *running > 0));
         }

@@ -9,7 +9,7 @@ use delay_core::{
     live::point,
     world::op::{Op, OwnOp, TaskOp},
 };
-use delay_formats::site::Site;
+use delay_formats::{event::Verb, site::Site};
 use std::{
     any::Any,
     fmt, io,
@@ -115,7 +115,7 @@ impl End {
         if let Some(visit) = self.0.visit_at("thread", Usage::Take, site) {
             visit.try_wait(ENDED, None);
             visit.read();
-            visit.record("sees");
+            visit.record(Verb::SeesThreadEnd);
         }
     }
 

@@ -16,7 +16,11 @@ use delay_core::{
         op::{Answer, Blueprint, BroadcastOp, Handle, Op, SendersOp},
     },
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{
+    event::{Action, Verb},
+    settings::splits::Class,
+    site::Site,
+};
 use error::SendError;
 use std::{
     collections::VecDeque,
@@ -143,25 +147,23 @@ impl<T> Core<T> {
         let (Answer::Sent(message), Some((_, receivers))) =
             (self.now(BroadcastOp::Send(content).on(self.object)), self.kept())
         else {
-            self.record(site, || format!("cannot send {} to", self.payload.text(&value)));
+            self.record(site, || Verb::CannotSend.with(self.payload.text(&value)));
             return Err(SendError(value));
         };
-        self.record(site, || format!("sends {} to", self.payload.text(&value)));
+        self.record(site, || Verb::Sends.with(self.payload.text(&value)));
         self.values().push_back((message, Arc::new(Mutex::new(value))));
         self.trim();
         Ok(receivers as usize)
     }
 
     #[track_caller]
-    fn record(&self, site: Site, what: impl FnOnce() -> String) {
+    fn record(&self, site: Site, action: impl FnOnce() -> Action) {
         if !backend::within(self.execution, |context| context.recorder.is_some()) {
             return;
         }
         // The value's `Debug` is the user's code, which runs outside.
-        let what = what();
-        backend::within(self.execution, |context| {
-            context.record(site, |context| format!("{what} {}", context.labels.object(&context.world, self.object)));
-        });
+        let action = action();
+        backend::within(self.execution, |context| context.record_on(site, self.object, action));
     }
 }
 
@@ -215,7 +217,7 @@ impl<T> Sender<T> {
         );
         let inner = match made {
             Side::Controlled((object, execution)) => {
-                let (values, weak_senders) = (Mutex::new(VecDeque::new()), Weak::new());
+                let (values, weak_senders) = (Mutex::new(VecDeque::new()), Weak::default());
                 Side::Controlled(Arc::new(Core { object, execution, payload, values, weak_senders }))
             }
             Side::Tokio(sender) => Side::Tokio(sender),
@@ -302,11 +304,7 @@ impl<T> Sender<T> {
 
     /// Whether both send to the same receivers.
     pub fn same_channel(&self, other: &Self) -> bool {
-        match (&self.inner, &other.inner) {
-            (Side::Controlled(one), Side::Controlled(two)) => Arc::ptr_eq(one, two),
-            (Side::Tokio(one), Side::Tokio(two)) => one.same_channel(two),
-            (Side::Controlled(_), Side::Tokio(_)) | (Side::Tokio(_), Side::Controlled(_)) => false,
-        }
+        self.inner.is_same(&other.inner, Arc::ptr_eq, theirs::Sender::same_channel)
     }
 
     /// Waits until there is no receiver. A scheduling point.

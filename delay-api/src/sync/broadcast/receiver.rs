@@ -12,7 +12,7 @@ use delay_core::{
     live::{leaf::Leaf, point},
     world::op::{Answer, BroadcastOp, SendersOp, Ticket},
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, settings::splits::Class, site::Site};
 use std::{fmt, future::poll_fn, sync::Arc};
 use tokio::sync::broadcast as theirs;
 
@@ -43,10 +43,10 @@ impl<T: Clone> Listener<T> {
         };
         self.core.trim();
         self.core.record(site, || match &result {
-            Ok(value) => format!("receives {} from", self.core.payload.text(value)),
-            Err(TryRecvError::Lagged(lost)) => format!("has lost {lost} of"),
-            Err(TryRecvError::Empty) => "finds nothing in".to_owned(),
-            Err(TryRecvError::Closed) => "sees the end of".to_owned(),
+            Ok(value) => Verb::Receives.with(self.core.payload.text(value)),
+            Err(TryRecvError::Lagged(lost)) => Verb::Lags.with(lost.to_string()),
+            Err(TryRecvError::Empty) => Verb::FindsNothing.into(),
+            Err(TryRecvError::Closed) => Verb::SeesEnd.into(),
         });
         result
     }
@@ -131,11 +131,7 @@ impl<T> Receiver<T> {
 
     /// Whether both receive from the same senders.
     pub fn same_channel(&self, other: &Self) -> bool {
-        match (&self.inner, &other.inner) {
-            (Side::Controlled(one), Side::Controlled(two)) => Arc::ptr_eq(&one.core, &two.core),
-            (Side::Tokio(one), Side::Tokio(two)) => one.same_channel(two),
-            (Side::Controlled(_), Side::Tokio(_)) | (Side::Tokio(_), Side::Controlled(_)) => false,
-        }
+        self.inner.is_same(&other.inner, |one, two| Arc::ptr_eq(&one.core, &two.core), theirs::Receiver::same_channel)
     }
 }
 

@@ -4,7 +4,7 @@ use super::{Sender, SenderCore, error::SendError, theirs};
 use crate::{backend::Side, sync::mailbox::Core};
 use delay_core::live::leaf::Leaf;
 use delay_formats::site::Site;
-use std::{fmt, future::poll_fn, sync::Arc};
+use std::{borrow::Borrow, fmt, future::poll_fn, sync::Arc};
 
 /// Room for one value. Dropped unused, it is given back.
 #[must_use = "a permit that is not used is given back at once"]
@@ -19,29 +19,18 @@ pub struct OwnedPermit<T> {
 }
 
 /// Room in a controlled mailbox. Invariant: none once it was used.
-struct Held<H: Hold<T>, T> {
+struct Held<H: Borrow<Core<T>>, T> {
     holder: Option<H>,
     value: std::marker::PhantomData<fn(T)>,
 }
 
-/// What a permit is for.
-trait Hold<T> {
-    fn core(&self) -> &Core<T>;
-}
-
-impl<T> Hold<T> for &Core<T> {
-    fn core(&self) -> &Core<T> {
-        self
-    }
-}
-
-impl<T> Hold<T> for SenderCore<T> {
-    fn core(&self) -> &Core<T> {
+impl<T> Borrow<Core<T>> for SenderCore<T> {
+    fn borrow(&self) -> &Core<T> {
         &self.0
     }
 }
 
-impl<H: Hold<T>, T> Held<H, T> {
+impl<H: Borrow<Core<T>>, T> Held<H, T> {
     fn new(holder: H) -> Self {
         Self { holder: Some(holder), value: std::marker::PhantomData }
     }
@@ -49,21 +38,21 @@ impl<H: Hold<T>, T> Held<H, T> {
     #[track_caller]
     fn send(mut self, value: T, site: Site) -> H {
         let holder = self.holder.take().unwrap_or_else(|| crate::bug!("a permit is used twice"));
-        holder.core().send_reserved(value, site);
+        holder.borrow().send_reserved(value, site);
         holder
     }
 
     fn release(mut self) -> H {
         let holder = self.holder.take().unwrap_or_else(|| crate::bug!("a permit is given back twice"));
-        holder.core().release();
+        holder.borrow().release();
         holder
     }
 }
 
-impl<H: Hold<T>, T> Drop for Held<H, T> {
+impl<H: Borrow<Core<T>>, T> Drop for Held<H, T> {
     fn drop(&mut self) {
         if let Some(holder) = &self.holder {
-            holder.core().release();
+            holder.borrow().release();
         }
     }
 }

@@ -62,11 +62,7 @@ pub struct UnboundedSender<T> {
 
 impl<T> Clone for UnboundedSender<T> {
     fn clone(&self) -> Self {
-        let inner = match &self.inner {
-            Side::Controlled(sender) => Side::Controlled(sender.clone()),
-            Side::Tokio(sender) => Side::Tokio(sender.clone()),
-        };
-        Self { inner }
+        Self { inner: self.inner.clone() }
     }
 }
 
@@ -109,11 +105,7 @@ impl<T> UnboundedSender<T> {
 
     /// Whether both send to the same channel.
     pub fn same_channel(&self, other: &Self) -> bool {
-        match (&self.inner, &other.inner) {
-            (Side::Controlled(one), Side::Controlled(two)) => Arc::ptr_eq(&one.0, &two.0),
-            (Side::Tokio(one), Side::Tokio(two)) => one.same_channel(two),
-            (Side::Controlled(_), Side::Tokio(_)) | (Side::Tokio(_), Side::Controlled(_)) => false,
-        }
+        self.inner.is_same(&other.inner, |one, two| Arc::ptr_eq(&one.0, &two.0), theirs::UnboundedSender::same_channel)
     }
 
     /// A sender that does not keep the channel open.
@@ -158,11 +150,7 @@ pub struct WeakUnboundedSender<T> {
 
 impl<T> Clone for WeakUnboundedSender<T> {
     fn clone(&self) -> Self {
-        let inner = match &self.inner {
-            Side::Controlled(sender) => Side::Controlled(sender.clone()),
-            Side::Tokio(sender) => Side::Tokio(sender.clone()),
-        };
-        Self { inner }
+        Self { inner: self.inner.clone() }
     }
 }
 

@@ -17,7 +17,7 @@ use delay_core::{
     },
     world::op::{Answer, Blueprint, Handle, Op, SendersOp, WatchOp},
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, settings::splits::Class, site::Site};
 use std::{
     fmt,
     future::poll_fn,
@@ -135,7 +135,7 @@ impl<T> Core<T> {
     fn borrow(&self) -> (Atomic, RwLockReadGuard<'_, T>) {
         let op = point::op(Class::Look);
         let value = self.read(&op);
-        backend::note(self.object, || format!("reads {} in", self.payload.text(&value)));
+        backend::note(self.object, || Verb::ReadsValue.with(self.payload.text(&value)));
         (op, value)
     }
 
@@ -145,10 +145,8 @@ impl<T> Core<T> {
     }
 
     #[track_caller]
-    fn record(&self, site: Site, what: &str) {
-        backend::within(self.execution, |context| {
-            context.record(site, |context| format!("{what} {}", context.labels.object(&context.world, self.object)));
-        });
+    fn record(&self, site: Site, verb: Verb) {
+        backend::within(self.execution, |context| context.record_on(site, self.object, verb));
     }
 
     /// Changes the value; tells the receivers if `modify` says so.
@@ -164,7 +162,7 @@ impl<T> Core<T> {
         let change = self.payload.change(&value);
         drop(value);
         self.now(if changed { WatchOp::Send(change) } else { WatchOp::Modify(change) }.on(self.object));
-        self.record(site, if changed { "changes" } else { "does not change" });
+        self.record(site, if changed { Verb::Changes } else { Verb::DoesNotChange });
         changed
     }
 
@@ -263,7 +261,7 @@ impl<T> Sender<T> {
                 let change = core.payload.change(&now);
                 drop(now);
                 core.now(WatchOp::Send(change).on(core.object));
-                core.record(Site::caller(), "changes");
+                core.record(Site::caller(), Verb::Changes);
                 drop(old);
                 Ok(())
             }
@@ -361,11 +359,7 @@ impl<T> Sender<T> {
 
     /// Whether both send to the same channel.
     pub fn same_channel(&self, other: &Self) -> bool {
-        match (&self.inner, &other.inner) {
-            (Side::Controlled(one), Side::Controlled(two)) => Arc::ptr_eq(one, two),
-            (Side::Tokio(one), Side::Tokio(two)) => one.same_channel(two),
-            (Side::Controlled(_), Side::Tokio(_)) | (Side::Tokio(_), Side::Controlled(_)) => false,
-        }
+        self.inner.is_same(&other.inner, Arc::ptr_eq, theirs::Sender::same_channel)
     }
 }
 

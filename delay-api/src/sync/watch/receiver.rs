@@ -6,7 +6,7 @@ use delay_core::{
     live::{leaf::Leaf, point},
     world::op::{Answer, Op, SendersOp, Ticket, Turn, WatchOp},
 };
-use delay_formats::{settings::splits::Class, site::Site};
+use delay_formats::{event::Verb, settings::splits::Class, site::Site};
 use std::{
     fmt,
     future::poll_fn,
@@ -54,10 +54,7 @@ impl<T> Watcher<T> {
             if !closed {
                 context.apply(WatchOp::Mark(false).on((object, ticket)));
             }
-            context.record(site, |context| {
-                let what = if closed { "sees the end of" } else { "sees a change of" };
-                format!("{what} {}", context.labels.object(&context.world, object))
-            });
+            context.record_on(site, object, if closed { Verb::SeesEnd } else { Verb::SeesChange });
         });
         if seen.await == Answer::Closed { Err(RecvError(())) } else { Ok(()) }
     }
@@ -220,11 +217,7 @@ impl<T> Receiver<T> {
 
     /// Whether both receive from the same channel.
     pub fn same_channel(&self, other: &Self) -> bool {
-        match (&self.inner, &other.inner) {
-            (Side::Controlled(one), Side::Controlled(two)) => Arc::ptr_eq(&one.core, &two.core),
-            (Side::Tokio(one), Side::Tokio(two)) => one.same_channel(two),
-            (Side::Controlled(_), Side::Tokio(_)) | (Side::Tokio(_), Side::Controlled(_)) => false,
-        }
+        self.inner.is_same(&other.inner, |one, two| Arc::ptr_eq(&one.core, &two.core), theirs::Receiver::same_channel)
     }
 }
 

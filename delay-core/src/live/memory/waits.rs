@@ -29,7 +29,7 @@ use crate::{
     },
     world::op::{ClockOp, GateOp, Op, Outcomes, OwnOp, Until, Usage},
 };
-use delay_formats::{coverage::Corner, hash::Fingerprint, limits, settings::splits::Class};
+use delay_formats::{coverage::Corner, event::Verb, hash::Fingerprint, limits, settings::splits::Class};
 use std::{thread, time::Duration};
 
 /// How long a wait is given to turn out to be for a thread outside: at first, and later for a static such as the lock of standard output.
@@ -107,7 +107,7 @@ fn block(futex: &Futex<'_>) -> Waited {
         context.threads.waiters.push((actor, futex.address));
         context.apply(GateOp::Visit(Usage::Write).on(gate));
         context.apply(GateOp::Seat(actor, true).on(gate));
-        context.record(SITE, |_| "blocks in std".to_owned());
+        context.record(SITE, |_| Verb::BlocksInStd);
         // By the real clock the time that is left differs from run to run, but seldom by an eighth.
         let is_exact = context.threads.watches_memory;
         let span = |left: Duration| {

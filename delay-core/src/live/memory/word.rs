@@ -19,6 +19,7 @@ use crate::{
 };
 use delay_formats::{
     coverage::Corner,
+    event::Verb,
     hash::Fingerprint,
     limits::SPINS_MAX,
     settings::splits::{Class, Origin},
@@ -66,10 +67,6 @@ fn set(context: &mut Context, gate: Object, bits: impl FnOnce(u32) -> u32, is_wr
     let GateState { version, word, .. } = *state(context, gate);
     let version = if is_written { version.and(context.world.ledger.actors_mark()) } else { version };
     context.apply(GateOp::Set(bits(word), version).on(gate));
-}
-
-fn record(context: &mut Context, gate: Object, site: Site, what: &str) {
-    context.record(site, |context| format!("{what} {}", context.labels.object(&context.world, gate)));
 }
 
 pub(super) fn visit(access: &Access<'_>, caller: Caller, word: Word, perform: &mut dyn FnMut() -> bool) {
@@ -158,12 +155,13 @@ fn report(access: &Access<'_>, caller: Caller, gate: Object, (before, usage): (u
         let is_written = seen.report(context);
         let is_lock = caller.parked.is_some() || word.locked != 0;
         set(context, gate, |old| if is_lock { bits(old) } else { old }, is_written);
-        if let Some(what) = seen.words() {
+        if let Some(verb) = seen.verb() {
             // Larger values may be addresses, which differ from run to run.
             if context.labels.is_narrated() && role == Role::Plain && caller.is_users && after < 1 << 32 {
-                record(context, gate, site, &format!("{what} {after} {}", if is_changed { "to" } else { "in" }));
+                let verb = if is_changed { Verb::WritesValue } else { Verb::ReadsValue };
+                context.record_on(site, gate, verb.with(after.to_string()));
             } else {
-                record(context, gate, site, what);
+                context.record_on(site, gate, verb);
             }
         }
         match role {
@@ -216,17 +214,17 @@ impl Seen {
         is_changed && matches!(role, Role::Unlock | Role::Plain | Role::Once)
     }
 
-    fn words(&self) -> Option<&'static str> {
+    fn verb(&self) -> Option<Verb> {
         Some(match (self.role, self.kind, self.is_changed) {
-            (Role::Lock | Role::Try, _, true) => "locks",
-            (Role::Share, _, true) => "locks for reading",
-            (Role::Try, Kind::Exchange | Kind::Update, false) => "cannot lock",
-            (Role::Unlock | Role::Unshare, _, true) => "unlocks",
-            (Role::Drop, ..) if self.before == 1 => "drops the last share of",
-            (Role::Drop, ..) => "drops a share of",
-            (Role::Clone, ..) => "clones",
-            (Role::Plain | Role::Once | Role::Count, _, true) => "writes",
-            (Role::Plain | Role::Once | Role::Count, _, false) => "reads",
+            (Role::Lock | Role::Try, _, true) => Verb::Locks,
+            (Role::Share, _, true) => Verb::LocksForReading,
+            (Role::Try, Kind::Exchange | Kind::Update, false) => Verb::CannotLock,
+            (Role::Unlock | Role::Unshare, _, true) => Verb::Unlocks,
+            (Role::Drop, ..) if self.before == 1 => Verb::DropsLastShare,
+            (Role::Drop, ..) => Verb::DropsShare,
+            (Role::Clone, ..) => Verb::Clones,
+            (Role::Plain | Role::Once | Role::Count, _, true) => Verb::Writes,
+            (Role::Plain | Role::Once | Role::Count, _, false) => Verb::Reads,
             _ => return None,
         })
     }
@@ -238,7 +236,7 @@ fn wait_for_lock(gate: Object, role: Role, site: Site) {
         let found = state(context, gate);
         let waits_for_readers = role == Role::Lock && found.word & EXCLUSIVE == 0;
         (!found.lets_through(until) && !context.threads.is_doomed).then(|| {
-            record(context, gate, site, "waits for");
+            context.record_on(site, gate, Verb::Waits);
             set(context, gate, |bits| bits + u32::from(waits_for_readers) * WRITER, false);
             waits_for_readers
         })
@@ -281,7 +279,7 @@ fn repeats(access: &Access<'_>, gate: Object, site: Site) -> bool {
         if context.spin().rounds >= ROUNDS_MAX {
             context.threads.spins.alone = None;
             context.threads.spinning += 1;
-            context.record(site, |_| "spins".to_owned());
+            context.record(site, |_| Verb::Spins);
             return (false, context.seat_spinner(true));
         }
         if context.spin().rounds == 1 && !context.hint(Hint::Splits(key)) {
@@ -335,7 +333,7 @@ pub(super) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
             context.apply(GateOp::Visit(Usage::Give).on(gate));
             context.apply(GateOp::Hold(false).on(gate));
             set(context, gate, |bits| bits & !(BUSY | EXCLUSIVE), true);
-            record(context, gate, *site, "unlocks");
+            context.record_on(*site, gate, Verb::Unlocks);
             memory.held.retain(|(_, other, _)| other != address);
         }
         memory
@@ -357,7 +355,7 @@ pub(super) fn come_back(unlocked: &[(usize, Site)], last: Option<usize>) {
             see(context, state(context, gate).version);
             context.apply(GateOp::Hold(true).on(gate));
             set(context, gate, |bits| bits | BUSY | EXCLUSIVE, false);
-            record(context, gate, site, "locks");
+            context.record_on(site, gate, Verb::Locks);
             memory.held.push((context.world.actor(), address, site));
         });
     }

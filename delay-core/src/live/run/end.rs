@@ -117,7 +117,7 @@ impl Live<'_> {
                 Some(pending) => format!("{} at {}", labels.process(world, actor), place(pending.site)),
                 None => labels.process_at(world, actor),
             };
-            self.totals.still_running = Some(task);
+            (self.totals.still_running, self.totals.is_body_running) = (Some(task), actor == Process::BODY);
         }
         Status::Truncated
     }

@@ -8,10 +8,11 @@
 use super::{Live, Status};
 use crate::{
     ids::Process,
-    live::task::event::{Event, Subject},
+    live::task::event::Event,
     world::{Choice, Demand, Lacking, World, op::Op},
 };
 use delay_formats::{
+    event::{Action, LOOP, Verb},
     hash::Fingerprint,
     verdict::{DeadEnd, Forever, Goal, Lasso, Violation, Wait},
 };
@@ -132,7 +133,7 @@ impl Live<'_> {
             let state = self.fingerprint();
             watch.come_to(state, self.world());
             if at == start {
-                self.tell("the loop starts here".to_owned());
+                self.tell(Verb::StartsLoop.into());
             }
             if at == start + length || at == start + 2 * length {
                 watch.is_loop &= watch.closes_in(state);
@@ -145,7 +146,7 @@ impl Live<'_> {
 
     fn came_around(&mut self, watch: &Circuit, is_last: bool) -> Status {
         if watch.is_loop {
-            self.tell(format!("back in the state after step {}", watch.lasso.start));
+            self.tell(Verb::ClosesLoop.with(watch.lasso.start.to_string()));
         }
         match (is_last, watch.is_loop) {
             (false, _) => return Status::Running,
@@ -159,19 +160,11 @@ impl Live<'_> {
     }
 
     /// Writes down where the loop is, if this execution is being recorded.
-    fn tell(&mut self, text: String) {
+    fn tell(&mut self, action: Action) {
         let context = self.outside_mut();
         let (step, now) = (context.world.choices(), context.world.state.clock.now());
         if let Some(events) = &mut context.recorder {
-            events.push(Event {
-                step,
-                now,
-                process: "--".to_owned(),
-                text,
-                place: None,
-                site: None,
-                subject: Subject::default(),
-            });
+            events.push(Event { step, now, process: LOOP.to_owned(), action, ..Event::default() });
         }
     }
 }

@@ -16,7 +16,7 @@
 //!
 //! Invariant: while it is in place, the World can take back as many steps as the path has.
 
-use super::{Divergence, Live, Status};
+use super::{Live, Status};
 use crate::{
     ids::Process,
     learned::{Automata, Call, Ending},
@@ -148,8 +148,8 @@ impl Live<'_> {
         self.learning.as_ref().is_none_or(|learning| learning.attached)
     }
 
-    /// Comes to a position from where it stands: by taking steps back, and making others.
-    pub(super) fn go_on_to(&mut self, path: &[Choice]) -> Result<Status, Divergence> {
+    /// Takes steps back until the present path is a prefix of `path`. If the World is not in place, the execution restarts.
+    pub(super) fn return_to_prefix_of(&mut self, path: &[Choice]) {
         if self.learning.as_ref().is_some_and(|learning| learning.in_place) {
             let common = self.path.iter().zip(path).take_while(|(one, other)| one == other).count();
             self.step_back_to(common);
@@ -161,15 +161,6 @@ impl Live<'_> {
                 learning.in_place = true;
             }
         }
-        for (index, choice) in path.iter().enumerate().skip(self.path.len()) {
-            if self.status != Status::Running {
-                return Err(self.divergence(index, *choice, None, "the end of the execution"));
-            }
-            if self.step(*choice) == Status::Diverged {
-                return Err(self.divergence(index, *choice, None, "that it cannot make this step"));
-            }
-        }
-        Ok(self.status)
     }
 
     fn step_back_to(&mut self, length: usize) {

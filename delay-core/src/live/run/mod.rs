@@ -48,7 +48,7 @@ use delay_formats::{
     coverage::{Alike, Conditions, Corner, Totals},
     hash::Fingerprint,
     settings::splits::{Applied, Splits},
-    verdict::{Divergence, Violation},
+    verdict::Violation,
 };
 use lasso::Watch;
 use learning::Learning;
@@ -397,6 +397,7 @@ impl<'b> Live<'b> {
             corners: self.memory.as_ref().map_or(0, |memory| memory.corners(&self.options.splits))
                 | context.known.corners.get()
                 | if context.world.ledger.assumptions.splits.is_coarse { Corner::Coarse.bit() } else { 0 },
+            is_body_running: false,
             lacks: Splits::NONE,
             has_checkpoints: context.world.ledger.has_checkpoints(),
             foreign_wakes: std::mem::take(&mut context.wakers.foreign),

@@ -6,13 +6,14 @@ use crate::{
     learned::Call,
     live::task::{SITE, context::Context},
 };
+use delay_formats::event::Verb;
 
 impl Live<'_> {
     /// Drops the processes of a node. Returns whom to poll then: who asked for it, if it was not of that node.
     #[cold]
     pub(super) fn crash(&mut self, root: Process, then: Option<(Process, Slot)>) -> Option<(Process, Slot)> {
         let actor = then.map_or(Process::FAULTS, |(process, _)| process);
-        self.record_of(actor, |live| format!("crashes {}", live.label(root)));
+        self.record_outage(actor, Verb::Crashes, root);
         self.outside_mut().world.state.environment.nodes.is_crashing = true;
         self.cut_short(root);
         let live = self.world().state.tasks.members(root);
@@ -60,7 +61,7 @@ impl Live<'_> {
     #[cold]
     pub(super) fn restart_node(&mut self, root: Process, by: Option<Process>) {
         let actor = by.unwrap_or(Process::FAULTS);
-        self.record_of(actor, |live| format!("restarts {}", live.label(root)));
+        self.record_outage(actor, Verb::Restarts, root);
         let context = self.outside_mut();
         let known = context.cluster.nodes.iter().find(|(other, _)| *other == root).map(|(_, init)| init.clone());
         let init = known.unwrap_or_else(|| crate::bug!("{root:?} cannot be started again"));
@@ -73,10 +74,10 @@ impl Live<'_> {
         self.poll_spawned(actor);
     }
 
-    fn record_of(&mut self, process: Process, text: impl FnOnce(&Self) -> String) {
+    fn record_outage(&mut self, actor: Process, verb: Verb, node: Process) {
         if self.outside().recorder.is_some() {
-            let text = text(self);
-            self.outside_mut().record_text(process, SITE, text);
+            let action = verb.on(self.label(node));
+            self.outside_mut().record_as(actor, SITE, action);
         }
     }
 }

@@ -21,6 +21,7 @@ use crate::{
 };
 use delay_formats::{
     coverage::LiveOnlyReason,
+    event::{Action, Verb},
     limits,
     panics::text_of,
     settings::{Panics, splits::Class},
@@ -65,7 +66,7 @@ pub(super) fn poll_on(task: &mut TaskFuture<'_>, waker: &Waker, due: Option<Wake
     if due.is_some_and(|due| !context::wake_own(due)) {
         context::with(|context| {
             context.hint(Hint::DoubtLazy);
-            context.record(SITE, |_| "is not woken: its future has another waker".to_owned());
+            context.record(SITE, |_| Verb::HasAnotherWaker);
         });
         return Polled::Pending;
     }
@@ -234,7 +235,7 @@ impl<'b> Live<'b> {
                 None
             }
             Next::Cancel(process, slot) => {
-                self.record("is aborted");
+                self.record(Verb::IsAborted);
                 let task = self.tasks[process.index()].take();
                 self.tasks[process.index()] = Some(Box::pin(async move {
                     drop(task);
@@ -243,7 +244,7 @@ impl<'b> Live<'b> {
                 Some((process, slot))
             }
             Next::Drop(process) => {
-                self.record("is aborted");
+                self.record(Verb::IsAborted);
                 self.learn_from(process, Call::Dropped, |live| live.drop_task(process));
                 None
             }
@@ -251,8 +252,8 @@ impl<'b> Live<'b> {
     }
 
     /// Writes down what the engine itself did with the actor, if this execution is being recorded.
-    fn record(&mut self, text: &str) {
-        self.outside_mut().record(SITE, |_| text.to_owned());
+    fn record(&mut self, action: impl Into<Action>) {
+        self.outside_mut().record(SITE, |_| action);
     }
 
     /// Writes down what the actor waits for at its new place; unless it was the environment that did something.
@@ -263,7 +264,7 @@ impl<'b> Live<'b> {
         self.outside_mut().record(SITE, |context| {
             let ops =
                 context.world.task(process).waiting().map(|pending| context.labels.op(&context.world, pending.op));
-            format!("waits for {}", ops.collect::<Vec<_>>().join(" or "))
+            Verb::Waits.on(ops.collect::<Vec<_>>().join(" or "))
         });
     }
 
@@ -311,7 +312,7 @@ impl<'b> Live<'b> {
     fn finished(&mut self, process: Process) {
         self.outside_mut().acts();
         self.drop_task(process);
-        self.record("ends");
+        self.record(Verb::Ends);
         self.outside().known.has_returned.update(|has| has || process == Process::BODY);
         self.outside_mut().world.finish(process);
     }
@@ -329,7 +330,7 @@ impl<'b> Live<'b> {
             Some(hint) => format!("{message}\n  hint: {hint}"),
             None => message,
         };
-        self.record(&format!("panics: {message}"));
+        self.record(Verb::Panics.with(&*message));
         let context = self.outside_mut();
         let name = context.labels.process(&context.world, process);
         let place = (!place.is_empty()).then_some(place);

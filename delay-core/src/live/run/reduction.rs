@@ -16,7 +16,7 @@ impl Live<'_> {
     /// The first step that the program cannot make any more.
     pub fn come_back_to(&mut self, path: &[Choice]) -> Result<Status, Divergence> {
         self.outside_mut().world.ledger.recorder.note_accesses(false);
-        let came_to = self.go_to(path, 0, &[]);
+        let came_to = self.go_to(path, &[]);
         self.outside_mut().world.ledger.recorder.note_accesses(true);
         came_to
     }

@@ -79,23 +79,21 @@ impl Live<'_> {
         self.world().ledger.assumptions.order(&self.world().ledger.names)
     }
 
-    /// Re-executes a path from the start. From step `from` on, each step is compared with what the process did the
+    /// Re-executes a path from the start. Each step that has a footprint is compared with what the process did the
     /// first time.
     ///
     /// # Errors
     /// The first step at which the program did something else.
-    pub fn go_to(
-        &mut self,
-        path: &[Choice],
-        from: usize,
-        footprints: &[Option<Footprint>],
-    ) -> Result<Status, Divergence> {
-        if self.learning.is_some() {
-            return self.go_on_to(path);
-        }
-        self.restart();
-        for (index, choice) in path.iter().enumerate() {
-            let expected = index.checked_sub(from).and_then(|at| footprints.get(at)?.as_ref());
+    pub fn go_to(&mut self, path: &[Choice], footprints: &[Option<Footprint>]) -> Result<Status, Divergence> {
+        let footprints = if self.learning.is_some() {
+            self.return_to_prefix_of(path);
+            &[]
+        } else {
+            self.restart();
+            footprints
+        };
+        for (index, choice) in path.iter().enumerate().skip(self.path.len()) {
+            let expected = footprints.get(index).and_then(Option::as_ref);
             if self.status != Status::Running {
                 return Err(self.divergence(index, *choice, expected, "the end of the execution"));
             }
@@ -121,13 +119,7 @@ impl Live<'_> {
     }
 
     #[cold]
-    pub(super) fn divergence(
-        &self,
-        index: usize,
-        choice: Choice,
-        expected: Option<&Footprint>,
-        seen: &str,
-    ) -> Divergence {
+    fn divergence(&self, index: usize, choice: Choice, expected: Option<&Footprint>, seen: &str) -> Divergence {
         Divergence {
             step: index + 1,
             process: self.label(choice.process),

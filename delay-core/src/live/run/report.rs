@@ -5,11 +5,11 @@ use crate::{
     ids::Process,
     live::task::{
         context::{Context, Further},
-        event::{Event, Subject},
+        event::Event,
         monitors::{self, Listener},
     },
 };
-use delay_formats::{site::Site, trace::notes::MonitorState, verdict::Violation};
+use delay_formats::{event::Verb, site::Site, trace::notes::MonitorState, verdict::Violation};
 
 impl Live<'_> {
     /// Narrates all executions from the next on. Their events must not be saved in a trace.
@@ -52,15 +52,20 @@ impl Live<'_> {
                 continue;
             }
             let before = events.last().map_or(0, |event| event.now);
-            let (text, now) = match choice.process {
+            let (verb, now) = match choice.process {
                 Process::CLOCK => {
-                    ("fires a timer", recorded.peek().map_or(self.world().state.clock.now(), |event| event.now))
+                    (Verb::FiresTimer, recorded.peek().map_or(self.world().state.clock.now(), |event| event.now))
                 }
-                Process::FAULTS => ("injects no fault", before),
-                _ => ("runs", before),
+                Process::FAULTS => (Verb::InjectsNothing, before),
+                _ => (Verb::Runs, before),
             };
-            let (process, subject) = (self.label(choice.process), Subject::default());
-            events.push(Event { step, now, process, text: text.to_owned(), place: None, site: None, subject });
+            events.push(Event {
+                step,
+                now,
+                process: self.label(choice.process),
+                action: verb.into(),
+                ..Event::default()
+            });
         }
         events.extend(recorded.cloned());
         events

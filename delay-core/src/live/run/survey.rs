@@ -10,7 +10,7 @@ impl Survey {
         let path = live.path.clone();
         live.outside_mut().survey = Some(Self::default());
         // A program that does not repeat itself is reported by the search.
-        let _ = live.go_to(&path, 0, &[]);
+        let _ = live.go_to(&path, &[]);
         live.outside_mut().survey.take().unwrap_or_default()
     }
 }

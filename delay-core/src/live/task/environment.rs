@@ -1,72 +1,70 @@
-//! What the environment did, in words.
+//! Records what the environment has done: faults, their repairs, and the passing of time.
 
 use super::{SITE, context::Context};
 use crate::{
     ids::Process,
     world::cell::{EnvironmentEvent, Link},
 };
+use delay_formats::{
+    event::{Action, Verb},
+    settings::fault::Kind,
+};
+use std::time::Duration;
 
 impl Context {
     /// Writes down what the environment has done in this step so far.
     #[cold]
     pub fn record_environment(&mut self) {
         for what in std::mem::take(&mut self.world.ledger.happened) {
-            let text = self.words_for(what);
-            // Traces have had it so from their first version.
+            let action = self.action_of(what);
+            // In a trace, the passing of time has always been an event of the faults.
             let is_time = self.labels.is_narrated() && matches!(what, EnvironmentEvent::Passed(_));
-            self.record_text(if is_time { Process::CLOCK } else { Process::FAULTS }, SITE, text);
+            self.record_as(if is_time { Process::CLOCK } else { Process::FAULTS }, SITE, action);
         }
     }
 
-    fn words_for_link(&self, Link { from, to, is_one_way }: Link) -> String {
-        let [from, to] = [from, to].map(|root| self.labels.process(&self.world, root));
-        if is_one_way { format!("the link from {from} to {to}") } else { format!("the link between {from} and {to}") }
-    }
-
-    fn words_for(&self, what: EnvironmentEvent) -> String {
-        use delay_formats::settings::fault::Kind;
+    fn action_of(&self, what: EnvironmentEvent) -> Action {
         let Self { labels, world, .. } = self;
+        let node = |root| labels.process(world, root);
+        let time = |nanos| format!("{:?}", Duration::from_nanos(nanos));
+        let on_link = |Link { from, to, is_one_way }, both_ways: Verb, one_way: Verb| {
+            if is_one_way { one_way } else { both_ways }.on(node(from)).with_peer(node(to))
+        };
         match what {
             EnvironmentEvent::Message(kind, object, message) => {
-                let (what, to) = (labels.message(message), labels.object(world, object));
-                match kind {
-                    Kind::Drop => format!("loses {what} to {to}"),
-                    Kind::Duplicate => format!("duplicates {what} to {to}"),
-                    Kind::Reorder => format!("lets {what} to {to} overtake others"),
-                    Kind::Delay => format!("holds back {what} to {to}"),
-                    Kind::Partition | Kind::PartialPartition | Kind::Crash | Kind::Restart => kind.name().to_owned(),
-                }
+                let verb = match kind {
+                    Kind::Drop => Verb::Loses,
+                    Kind::Duplicate => Verb::Duplicates,
+                    Kind::Reorder => Verb::Reorders,
+                    Kind::Delay => Verb::HoldsBack,
+                    Kind::Partition | Kind::PartialPartition | Kind::Crash | Kind::Restart => {
+                        crate::bug!("{kind:?} is no fault of a message")
+                    }
+                };
+                verb.with(labels.message(message)).on(labels.object(world, object))
             }
             EnvironmentEvent::Arrived(object, message, ahead_of) => {
-                let (what, to) = (labels.message(message), labels.object(world, object));
-                let place = if ahead_of > 0 { format!(", ahead of {ahead_of}") } else { String::new() };
-                format!("delivers {what}, held back before, to {to}{place}")
+                let delivery = Verb::Delivers.with(labels.message(message)).on(labels.object(world, object));
+                if ahead_of == 0 {
+                    delivery
+                } else {
+                    Action { verb: Verb::DeliversAhead, peer: ahead_of.to_string(), ..delivery }
+                }
             }
             EnvironmentEvent::Lost(store, lost, is_torn) => {
-                let writes = if lost == 1 { "the last write".to_owned() } else { format!("the last {lost} writes") };
-                let torn = if is_torn { ", the first of them torn" } else { "" };
-                format!("loses {writes} of {}{torn}", labels.store(store))
+                let writes = if lost == 1 { "write".to_owned() } else { format!("{lost} writes") };
+                if is_torn { Verb::TearsWrites } else { Verb::LosesWrites }.with(writes).on(labels.store(store))
             }
             EnvironmentEvent::Cut => {
-                let side: Vec<String> =
-                    world.state.environment.nodes.cut_off().map(|root| labels.process(world, root)).collect();
-                format!("cuts {} off from the other nodes", side.join(", "))
+                Verb::Isolates.on(world.state.environment.nodes.cut_off().map(node).collect::<Vec<_>>().join(", "))
             }
-            EnvironmentEvent::LinkCut(link) => {
-                let extent = if link.is_one_way { "in that direction only" } else { "in both directions" };
-                format!("cuts {}, {extent}", self.words_for_link(link))
-            }
-            EnvironmentEvent::LinkHealed(link) => format!("heals {}", self.words_for_link(link)),
-            EnvironmentEvent::Drifts(root, drift) => {
-                format!("lets the clock of {} run fast by {drift} ppm", labels.process(world, root))
-            }
-            EnvironmentEvent::Passed(span) => format!("lets {:?} pass", std::time::Duration::from_nanos(span)),
-            EnvironmentEvent::Healed => "heals the partition".to_owned(),
-            EnvironmentEvent::Skewed(root, 0) => format!("sets the clock of {}", labels.process(world, root)),
-            EnvironmentEvent::Skewed(root, ahead) => {
-                let ahead = std::time::Duration::from_nanos(ahead);
-                format!("sets the clock of {} ahead by {ahead:?}", labels.process(world, root))
-            }
+            EnvironmentEvent::LinkCut(link) => on_link(link, Verb::CutsLink, Verb::CutsOneWay),
+            EnvironmentEvent::LinkHealed(link) => on_link(link, Verb::HealsLink, Verb::HealsOneWay),
+            EnvironmentEvent::Drifts(root, drift) => Verb::DriftsClock.with(drift.to_string()).on(node(root)),
+            EnvironmentEvent::Passed(span) => Verb::LetsTimePass.with(time(span)),
+            EnvironmentEvent::Healed => Verb::HealsPartition.into(),
+            EnvironmentEvent::Skewed(root, 0) => Verb::SetsClock.on(node(root)),
+            EnvironmentEvent::Skewed(root, ahead) => Verb::SkewsClock.with(time(ahead)).on(node(root)),
         }
     }
 }

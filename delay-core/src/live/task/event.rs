@@ -5,16 +5,15 @@ use crate::{
     world::op::Store,
 };
 use delay_formats::{
+    event::{self, Action, FAULTS},
     site::{Site, is_users},
-    trace::{
-        Line,
-        action::{Action, FAULTS, without_object_numbers},
-    },
+    trace::Line,
+    verdict::place,
 };
 use std::panic::Location;
 
-/// One thing that happened.
-#[derive(Clone, Debug)]
+/// One thing that happened, with what the engine knows about it.
+#[derive(Clone, Debug, Default)]
 pub struct Event {
     /// Number of the step it happened in; 0 is the set-up.
     pub step: u64,
@@ -23,6 +22,8 @@ pub struct Event {
     /// The process.
     pub process: String,
     /// What it did.
+    pub action: Action,
+    /// The sentence for that action, for programs that read the events of a `Failure`. It is empty in all other events.
     pub text: String,
     /// Where in the user's code.
     pub place: Option<Site>,
@@ -33,26 +34,19 @@ pub struct Event {
 }
 
 impl Event {
-    pub fn action(&self) -> Action<'_> {
-        Action::of(&self.text)
-    }
-
-    /// The text without the numbers of objects, which depend on where steps are split.
-    pub fn unnumbered_text(&self) -> String {
-        without_object_numbers(&self.text)
-    }
-
-    pub fn is_wait(&self) -> bool {
-        self.action() == Action::Waits
-    }
-
     pub fn is_fault(&self) -> bool {
-        self.process == FAULTS || self.action().node().is_some()
+        self.process == FAULTS || self.action.node().is_some()
     }
 
     /// Its site, if that is in the user's code.
     pub fn user_site(&self) -> Option<Site> {
         self.place.filter(|site| is_users(*site))
+    }
+
+    /// A copy that has its `text`.
+    #[must_use]
+    pub fn with_text(&self) -> Self {
+        Self { text: self.action.to_string(), ..self.clone() }
     }
 }
 
@@ -71,8 +65,14 @@ pub struct Subject {
 impl From<&Event> for Line {
     fn from(event: &Event) -> Self {
         // The virtual time follows from the steps, and the place in the code changes with every edit.
-        let Event { step, now: _, process, text, place: _, site: _, subject: _ } = event;
-        Self { step: *step, process: process.clone(), text: text.clone() }
+        Self { step: event.step, process: event.process.clone(), text: event.action.saved() }
+    }
+}
+
+impl From<&Event> for event::Event {
+    fn from(event: &Event) -> Self {
+        let Event { step, now, process, action, .. } = event.clone();
+        Self { step, now, process, action, place: event.user_site().map(place), ..Self::default() }
     }
 }
 
@@ -86,12 +86,10 @@ mod tests {
             step: 3,
             now,
             process: "p1".to_owned(),
-            text: "wakes up".to_owned(),
-            place: None,
-            site: None,
-            subject: Subject::default(),
+            action: event::Verb::Ends.into(),
+            ..Event::default()
         };
-        let line = Line { step: 3, process: "p1".to_owned(), text: "wakes up".to_owned() };
+        let line = Line { step: 3, process: "p1".to_owned(), text: "ends".to_owned() };
         assert_eq!(Line::from(&event(0)), line);
         assert_eq!(Line::from(&event(5)), line);
     }

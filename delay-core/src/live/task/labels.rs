@@ -9,7 +9,11 @@ use crate::{
         op::{LinkOp, MailboxOp, NodeOp, Op, SharedOp, Store, Turn},
     },
 };
-use delay_formats::{site::Site, verdict::place};
+use delay_formats::{
+    event::{Action, Verb},
+    site::Site,
+    verdict::place,
+};
 use std::borrow::Cow;
 
 type Label = Option<Cow<'static, str>>;
@@ -111,10 +115,11 @@ impl Labels {
         alias.cloned().unwrap_or_else(|| self.saved_process(world, process))
     }
 
-    /// The text of a spawn. It links a report's name to the one in traces and diagrams.
-    pub fn spawn(&self, world: &World, process: Process) -> String {
+    /// The spawn of a process. If a report calls the process differently from traces, the remark has the other name.
+    pub fn spawn(&self, world: &World, process: Process) -> Action {
         let (shown, saved) = (self.process(world, process), self.saved_process(world, process));
-        if shown == saved { format!("spawns {shown}") } else { format!("spawns {shown} ({saved})") }
+        let remark = if shown == saved { String::new() } else { format!(" ({saved})") };
+        Verb::Spawns.on(shown).with_remark(remark)
     }
 
     /// What a trace calls a process. A name given twice is told apart by the canonical one.
@@ -179,19 +184,19 @@ impl Labels {
         self.stores.iter().find(|(other, _)| *other == store).map_or("a store", |(_, name)| name)
     }
 
-    /// What the test does to the links of a node, in words.
-    pub fn link_change(&self, world: &World, root: Process, op: LinkOp) -> String {
-        let name = |node| self.process(world, node);
-        let node = name(root);
-        match op {
-            LinkOp::Isolate => format!("cuts {node} off from the other nodes"),
-            LinkOp::Rejoin => format!("ends the isolation of {node}"),
-            LinkOp::Cut(peer) => format!("cuts the link between {node} and {}", name(peer)),
-            LinkOp::CutOneWay(peer) => format!("cuts the link from {node} to {}", name(peer)),
-            LinkOp::Heal(peer) => format!("heals the link between {node} and {}", name(peer)),
-            LinkOp::Hold(peer) => format!("holds the messages from {node} to {}", name(peer)),
-            LinkOp::Release(peer) => format!("releases the messages from {node} to {}", name(peer)),
-        }
+    /// What the test does to the links of a node.
+    pub fn link_change(&self, world: &World, root: Process, op: LinkOp) -> Action {
+        let (verb, peer) = match op {
+            LinkOp::Isolate => (Verb::Isolates, None),
+            LinkOp::Rejoin => (Verb::EndsIsolation, None),
+            LinkOp::Cut(peer) => (Verb::CutsLinkByScript, Some(peer)),
+            LinkOp::CutOneWay(peer) => (Verb::CutsOneWayByScript, Some(peer)),
+            LinkOp::Heal(peer) => (Verb::HealsLink, Some(peer)),
+            LinkOp::Hold(peer) => (Verb::HoldsLink, Some(peer)),
+            LinkOp::Release(peer) => (Verb::ReleasesLink, Some(peer)),
+        };
+        let peer = peer.map(|peer| self.process(world, peer)).unwrap_or_default();
+        Action { peer, is_scripted: true, ..verb.on(self.process(world, root)) }
     }
 
     /// What is waited for on a shared object, in words.

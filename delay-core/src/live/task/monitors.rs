@@ -8,7 +8,7 @@ use crate::{
     live::native::streams::Excerpt,
     world::op::{MonitorOp, Op},
 };
-use delay_formats::{hash::Fingerprint, limits, settings::splits::Class, site::Site, verdict::Violation};
+use delay_formats::{event::Verb, hash::Fingerprint, limits, settings::splits::Class, site::Site, verdict::Violation};
 use std::{
     any::{Any, TypeId},
     fmt,
@@ -111,10 +111,10 @@ pub fn announce(event: &dyn Any, shown: &dyn fmt::Debug, type_name: fn() -> Stri
     let mut narrated_at = None;
     if context::with(|context| context.recorder.is_some()) == Some(true) {
         // Shown outside the borrow: `Debug` is the user's code.
-        let text = text_for(Purpose::Trace, || format!("announces {shown:?}"));
+        let text = text_for(Purpose::Trace, || format!("{shown:?}"));
         context::with(|context| {
             narrated_at = context.recorder.as_ref().map(Vec::len).filter(|_| context.labels.is_narrated());
-            context.record_text(context.world.actor(), site, text);
+            context.record(site, |_| Verb::Announces.with(text));
         });
     }
     for index in 0..count {
@@ -181,7 +181,7 @@ fn tell(index: usize, mut monitor: Box<dyn Monitor>, event: &dyn Any, narrated_a
 fn add_prints(announcement: usize, monitor: usize, printed: &str) {
     context::with(|context| {
         let name = (context.specifications.monitors[monitor].name)();
-        let text = &mut context.recorder.as_mut()?.get_mut(announcement)?.text;
+        let text = &mut context.recorder.as_mut()?.get_mut(announcement)?.action.remark;
         printed.lines().for_each(|line| text.extend(["\n", &name, " prints: ", line]));
         Some(())
     });

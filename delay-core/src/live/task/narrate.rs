@@ -7,11 +7,9 @@ use crate::{
     world::op::{MailboxOp, Op},
 };
 use delay_formats::{
+    event::{Action, Verb},
     site::{Site, is_users},
-    trace::{
-        action::{self, Action},
-        notes::MonitorState,
-    },
+    trace::notes::MonitorState,
 };
 
 /// How many events back a message is looked for that a timer has overtaken.
@@ -62,20 +60,20 @@ impl Context {
         Some(task)
     }
 
-    /// The place and text of an event, as a report gives them if this execution is narrated.
-    pub(crate) fn narrated(&self, task: Process, site: Site, text: String) -> (Site, String) {
+    /// The place and action of an event, as a report gives them if this execution is narrated.
+    pub(crate) fn narrated(&self, task: Process, site: Site, action: Action) -> (Site, Action) {
         if !self.labels.is_narrated() {
-            return (site, text);
+            return (site, action);
         }
-        match Action::of(&text) {
-            Action::Spawns(_) => (site, text),
-            Action::SeesTimer => {
+        match action.verb {
+            Verb::Spawns | Verb::StartsNode => (site, action),
+            Verb::SeesTimer => {
                 let is_timeout =
                     self.world.task(task).waiting().any(|it| matches!(it.op, Op::Mailbox(_, MailboxOp::Receive)));
                 self.labels.mention(|subject| Subject { is_timeout, ..subject });
-                (site, text + &self.overtaken(task).unwrap_or_default())
+                (site, action.with_remark(self.overtaken(task).unwrap_or_default()))
             }
-            _ => (self.labels.awaited_at(task, site), text),
+            _ => (self.labels.awaited_at(task, site), action),
         }
     }
 
@@ -96,8 +94,8 @@ impl Context {
     fn in_flight(&self, mailbox: Object) -> Option<u64> {
         let events = self.recorder.as_ref()?;
         (events.len().saturating_sub(LOOK_BACK_MAX)..events.len()).find_map(|at| {
-            let Event { step, subject, text, .. } = &events[at];
-            let is_sent = subject.object == Some(mailbox) && action::outcome(text) == Ok(action::SENT);
+            let Event { step, subject, action, .. } = &events[at];
+            let is_sent = subject.object == Some(mailbox) && action.verb == Verb::Sends;
             (is_sent && events[at + 1..].iter().all(|later| later.subject.message != subject.message)).then_some(*step)
         })
     }
@@ -112,9 +110,9 @@ impl Context {
 
     /// Records an event that only reports show, unless the library itself caused it.
     #[inline]
-    pub fn note(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
+    pub fn note(&mut self, site: Site, action: impl FnOnce(&Self) -> Action) {
         if self.labels.is_narrated() && is_users(site) {
-            self.record(site, text);
+            self.record(site, action);
         }
     }
 }

@@ -43,14 +43,6 @@ pub struct Milestone {
     latest: u32,
 }
 
-impl Milestone {
-    /// A number that stands for it in all executions of one `Live`. It is zero until a line has held.
-    #[inline]
-    pub fn id(self) -> u64 {
-        u64::from(self.count) << 32 | u64::from(self.latest)
-    }
-}
-
 struct Evaluated {
     line: &'static Line,
     status: ConditionStatus,

@@ -86,12 +86,6 @@ impl Splitting {
         self.record = (is_recorded || self.followed.is_some()).then(Record::default);
     }
 
-    /// Whether a task can be interrupted in the middle of a poll.
-    #[inline]
-    pub fn is_any(&self) -> bool {
-        self.is_any
-    }
-
     /// The splits without which this search may miss executions.
     #[inline]
     pub fn lacking(&self) -> &Splits {

@@ -139,12 +139,6 @@ impl Line {
         Self((of.index() as u32) << 1 | 1)
     }
 
-    /// The line with this index.
-    #[inline]
-    pub const fn of_index(index: usize) -> Self {
-        Self(index as u32)
-    }
-
     /// Index into tables kept per line.
     #[inline]
     pub const fn index(self) -> usize {

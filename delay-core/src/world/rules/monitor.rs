@@ -148,11 +148,6 @@ impl Specifications {
         self.now.sum.plus(self.now.bag).plus(*self.now.inputs.peek())
     }
 
-    /// The states of the monitors, as one number.
-    pub fn monitors(&self) -> u64 {
-        self.now.sum.short()
-    }
-
     /// The monitors that are hot, each with the choice in which it became so.
     pub fn hot(&self) -> impl Iterator<Item = (usize, u64)> {
         self.now.monitors.iter().enumerate().filter_map(|(number, monitor)| Some((number, monitor.hot_since?)))

@@ -15,7 +15,7 @@ use crate::{
     survey::Stop,
 };
 use delay_sim::{
-    scenario::{BEGINS, Role, Scenario, Status, Tempo},
+    scenario::{Role, Scenario, Status, Tempo},
     wire::Kind,
 };
 use std::{
@@ -63,7 +63,7 @@ fn paths(execution: &Execution) -> Vec<Vec<u32>> {
     let mut paths = Vec::<Vec<u32>>::new();
     for event in &execution.events {
         match (event.kind, paths.last_mut()) {
-            (Kind::Note, _) if event.text.starts_with(BEGINS) => paths.push(Vec::new()),
+            (Kind::Begins, _) => paths.push(Vec::new()),
             (Kind::Read | Kind::Write, Some(path)) => path.push(event.stack),
             _ => {}
         }

@@ -143,7 +143,7 @@ fn come_to(live: &mut Live<'_>, path: &[Choice]) -> Result<(), Divergence> {
         }
         footprints.push(Some(live.footprint(*choice)));
     }
-    live.go_to(path, 0, &footprints).map(|_| ())
+    live.go_to(path, &footprints).map(|_| ())
 }
 
 /// What there is to tell of sampling.

@@ -44,7 +44,7 @@ impl Hit {
     /// A state on the way was not visited.
     pub(super) fn walk_on(&self, live: &mut Live<'_>, visited: &impl Visited) -> Result<Status, Halt> {
         let mut explorer = self.explorer.clone();
-        live.go_to(&self.path, 0, &[]).map_err(Halt::Diverged)?;
+        live.go_to(&self.path, &[]).map_err(Halt::Diverged)?;
         let (mut met, mut last_new, mut mover) = (IdMap::default(), 0, None);
         for steps in 0..WALK_MAX {
             if live.status() != Status::Running || steps > 2 * last_new + ROUND {

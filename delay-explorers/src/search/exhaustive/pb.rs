@@ -89,7 +89,7 @@ struct Search<'a, 'b> {
 impl Search<'_, '_> {
     /// Returns `Ok` if an assumption was refuted.
     fn run(&mut self) -> Result<(), Conclusion> {
-        self.live.go_to(&[], 0, &[]).map_err(Stop::Nondeterministic)?;
+        self.live.go_to(&[], &[]).map_err(Stop::Nondeterministic)?;
         let (refutations, mut meter) = (self.live.world().ledger.assumptions.refutations(), self.budget.meter());
         while self.live.world().ledger.assumptions.refutations() == refutations {
             self.visit()?;
@@ -122,7 +122,7 @@ impl Search<'_, '_> {
             self.path.clear();
             self.path.extend(successors(parent, |edge| self.tree[*edge].parent).map(|edge| self.tree[edge].choice));
             self.path.reverse();
-            if self.live.go_to(&self.path, 0, &[]).map_err(Stop::Nondeterministic)? != Status::Running {
+            if self.live.go_to(&self.path, &[]).map_err(Stop::Nondeterministic)? != Status::Running {
                 return Err(self.diverged());
             }
         }

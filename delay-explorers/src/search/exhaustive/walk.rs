@@ -88,7 +88,7 @@ impl<'b> Walk<'b> {
         };
         let live = &mut *walk.live;
         // The first execution may show that nothing can be learnt.
-        let status = live.go_to(&[], 0, &[]);
+        let status = live.go_to(&[], &[]);
         live.fingerprint();
         // What is held back lands among what is queued then.
         let is_late = live.world().state.environment.may_hold_back();
@@ -158,7 +158,7 @@ impl<'b> Walk<'b> {
     /// The program does not come here any more.
     pub(super) fn here(&mut self) -> Result<&mut Live<'b>, Divergence> {
         if !self.is_here {
-            self.live.go_to(&self.path, 0, &self.footprints)?;
+            self.live.go_to(&self.path, &self.footprints)?;
             self.is_here = true;
         }
         Ok(&mut self.live)

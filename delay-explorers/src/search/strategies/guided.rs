@@ -28,6 +28,10 @@ pub(super) struct State {
 impl Sampler for Guided {
     type State = State;
 
+    fn has_work(&self, shared: &Shared<'_, '_>) -> bool {
+        shared.has_met_condition
+    }
+
     fn prepare(&self, _: &mut Worker<'_, '_>, shared: &mut Shared<'_, '_>, number: u64) -> Result<State, Sample> {
         Ok(State { samples: guided::Guided::new(shared.seed_of("guided"), number), steps: (0, 0) })
     }

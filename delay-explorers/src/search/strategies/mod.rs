@@ -7,7 +7,7 @@
 //! | `incidents.rs` | samples in which a few faults, pauses and slow links overlap |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
-//! | `guided.rs` | samples that continue earlier ones, and that `sometimes!` steers |
+//! | `guided.rs` | samples that go on from where a `sometimes!` condition has held |
 //! | `priorities.rs` | samples of PCTCP, with swarm testing |
 //!
 //! `scheduler.rs` hands out the turns, and `shared.rs` is what the strategies have in common. `mode = "portfolio"` has a longer list,
@@ -154,6 +154,11 @@ trait Strategy<'s, 'b> {
     /// # Errors
     /// The whole search ends: something was found, an assumption was refuted, or the budget is spent.
     fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<Turn, Box<Ended>>;
+
+    /// Whether the strategy has something to start from. Until then it gets no turns, and the search does not wait for it.
+    fn has_work(&self, _: &Shared<'s, 'b>) -> bool {
+        true
+    }
 
     /// Whether a search that could end now has to wait for the strategy, which has had so many steps and is not done.
     fn is_required(&self, _: &Shared<'s, 'b>, _steps: u64) -> bool {

@@ -21,6 +21,11 @@ pub(super) trait Sampler {
     /// What it keeps for one grain of the program.
     type State;
 
+    /// See [`Strategy::has_work`].
+    fn has_work(&self, _: &Shared<'_, '_>) -> bool {
+        true
+    }
+
     /// Prepares samples of the worker's program, of which the first has this number.
     ///
     /// # Errors
@@ -99,6 +104,10 @@ impl<'s, 'b, S: Sampler> Samples<'s, 'b, S> {
 }
 
 impl<'s, 'b, S: Sampler> Strategy<'s, 'b> for Samples<'s, 'b, S> {
+    fn has_work(&self, shared: &Shared<'s, 'b>) -> bool {
+        self.sampler.has_work(shared)
+    }
+
     fn take_turn(&mut self, shared: &mut Shared<'s, 'b>, steps: u64) -> Result<Turn, Box<Ended>> {
         let share = (0..WEIGHTS.len()).min_by_key(|at| self.steps[*at] / WEIGHTS[*at]).unwrap_or(0);
         let at = if Grain::ALL[share] == Grain::Racing && shared.lacked.is_empty() { 0 } else { share };

@@ -138,19 +138,20 @@ impl<'s, 'b> Entry<'s, 'b> {
         !self.is_done && self.strategy.is_required(shared, self.steps)
     }
 
-    fn lacks_share(&self) -> bool {
-        !self.is_done && self.steps + self.early_steps < SHARE_MIN * self.weight
+    fn lacks_share(&self, shared: &Shared<'s, 'b>) -> bool {
+        !self.is_done && self.strategy.has_work(shared) && self.steps + self.early_steps < SHARE_MIN * self.weight
     }
 
     /// Whether the strategy gets further turns. After the lead has ended, that depends on why it has.
     fn goes_on(&self, shared: &Shared<'s, 'b>) -> bool {
         let has_samplers = shared.facts.samplers != Samplers::None;
         match shared.lead.as_ref().map(|lead| &lead.outcome.stop) {
+            _ if !self.strategy.has_work(shared) => false,
             None => !self.is_done,
             Some(Conclusion::Finished(Stop::Delays)) => self.is_required(shared),
             // One long execution can use up all the lead's states.
             Some(Conclusion::Finished(Stop::States)) => {
-                shared.has_long_execution() && self.is_required(shared) || has_samplers && self.lacks_share()
+                shared.has_long_execution() && self.is_required(shared) || has_samplers && self.lacks_share(shared)
             }
             // A test that sets `max_cache` asks for a search of that size.
             Some(Conclusion::Finished(Stop::Memory)) => {
@@ -194,7 +195,7 @@ impl<'s, 'b> Scheduler<'s, 'b> {
         let ends_early = shared.facts.may_end_early
             && shared.lead.is_none()
             && !shared.is_further_lane
-            && !self.entries.iter().any(|entry| entry.is_required(shared) || entry.lacks_share())
+            && !self.entries.iter().any(|entry| entry.is_required(shared) || entry.lacks_share(shared))
             && shared.program.body.conditions().have_all_held();
         ends_early.then_some(Stop::Delays.into()).or(shared.budget.is_spent().then_some(Stop::Time.into()))
     }

@@ -64,6 +64,8 @@ pub(super) struct Shared<'s, 'b> {
     /// The positions at which a `sometimes!` has first held for some strategy, each with the splits and premises of its steps.
     /// Guided samples take them from here.
     pub(super) tips: Vec<((Splits, Premises), Position)>,
+    /// There has been such a position.
+    pub(super) has_met_condition: bool,
     /// What the strategies other than the lead have covered.
     pub(super) coverage: Coverage,
     /// What the exhaustive search with the test's explorer, the *lead*, has covered so far.
@@ -108,6 +110,7 @@ impl<'s, 'b> Shared<'s, 'b> {
             judge: &end_search,
             exempt_time: Duration::ZERO,
             tips: Vec::new(),
+            has_met_condition: false,
             coverage: Coverage {
                 baseline: resources.baseline.clone(),
                 probed: resources.samples,
@@ -236,6 +239,7 @@ impl<'s, 'b> Shared<'s, 'b> {
             let mut driven = Driven::begin(live, &self.explorer);
             if path.into_iter().all(|choice| driven.step(choice).is_some()) {
                 self.tips.push((assumptions(driven.live), driven.at));
+                self.has_met_condition = true;
             }
         }
     }

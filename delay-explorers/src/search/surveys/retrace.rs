@@ -18,7 +18,10 @@ use delay_core::{
     live::{Live, event::Event},
     world::Choice,
 };
-use delay_formats::verdict::{Finding, Violation};
+use delay_formats::{
+    event::Verb,
+    verdict::{Finding, Violation},
+};
 use std::collections::BTreeMap;
 
 /// Most executions in all, and for one turn.
@@ -74,7 +77,7 @@ impl Lead {
             }
             while let Some(event) = events.next_if(|event| event.step == step) {
                 let own = deeds.entry(event.process.clone()).or_default();
-                own.push(event.unnumbered_text());
+                own.push(event.action.without_object_numbers());
                 if let Some(turn) = turns.last_mut() {
                     turn.reached.push((event.process.clone(), own.len()));
                 }
@@ -193,7 +196,7 @@ fn recorded(program: Program<'_>) -> Live<'_> {
 
 /// Whether a task waits depends on the splits.
 fn is_deed(event: &Event) -> bool {
-    !event.is_wait()
+    event.action.verb != Verb::Waits
 }
 
 /// A step with several alternatives.
@@ -304,7 +307,7 @@ impl Run<'_, '_, '_> {
         for event in events[self.seen..].iter().filter(|event| is_deed(event)) {
             let done = self.done.entry(event.process.clone()).or_default();
             let then = self.lead.deeds.get(&event.process).and_then(|deeds| deeds.get(*done));
-            self.strays |= then.is_some_and(|then| *then != event.unnumbered_text());
+            self.strays |= then.is_some_and(|then| *then != event.action.without_object_numbers());
             *done += 1;
         }
         self.seen = events.len();

@@ -1,21 +1,17 @@
 //! The file of a checkpoint.
 //!
 //! `magic (8) | version (4) | bytes that follow (8) | their checksum (4) | front | fingerprints`. Numbers are little endian. The front
-//! is postcard, after its length (8); fingerprints are words (8), one or two each, with one more for their delays where the cache tells explorers apart.
+//! is postcard, after its length (8); the fingerprints are two lists of words (8), each after its length (8).
 //!
 //! Invariants: the version is looked at before anything but the magic; nothing of a file is used before all of it was read, and its length and checksum
-//! were right; a change of anything here or of `protocol::Covered` is a new version. A file is written beside the old one and then takes its place.
+//! were right; a change of anything here or of `Saved` is a new version. A file is written beside the old one and then takes its place.
 
 use super::{Assumptions, Subject};
 use crc32c::{Crc32cReader, Crc32cWriter};
-use delay_core::name::Order;
-use delay_explorers::search::saved::{Entry, Position, Prints, Sampled, Saved, Start};
+use delay_explorers::search::saved::{Position, Saved};
 use delay_formats::{
-    coverage::Coverage,
-    protocol::Covered,
-    settings::{Fates, Fingerprints, Premises, splits::Splits},
+    settings::{Premises, splits::Splits},
     trace::temporary,
-    verdict::Stop,
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -26,7 +22,7 @@ use std::{
 };
 
 const MAGIC: [u8; 8] = *b"\xdd\x02dlysav";
-const VERSION: u32 = 9;
+const VERSION: u32 = 10;
 const HEADER_BYTES: u64 = 8 + 4 + 8 + 4;
 const CUT_SHORT: &str = "its end is missing";
 
@@ -56,63 +52,28 @@ impl Digest {
     }
 }
 
-/// A checkpoint but for its fingerprints, which may take too much memory to be copied.
+/// A checkpoint without the words of its fingerprints.
 #[derive(Serialize, Deserialize)]
 struct Front<'s> {
     head: Head,
-    at_send: bool,
-    reads_clock: bool,
+    premises: Premises,
     splits: Vec<u32>,
-    covered: Json,
-    search: Search<'s>,
+    saved: Cow<'s, Saved>,
 }
-
-/// How far the search has come.
-#[derive(Serialize, Deserialize)]
-enum Search<'s> {
-    Exhaustive {
-        bound: u32,
-        now: Cow<'s, [Entry]>,
-        next: Cow<'s, [Entry]>,
-        #[serde(with = "Names")]
-        names: Order,
-        /// Fingerprints of 128 bits.
-        wide: bool,
-        /// Words of fingerprints.
-        states: usize,
-        pairs: usize,
-        forgotten: u64,
-    },
-    Sampling {
-        delays: u32,
-        next: u64,
-        starts: Cow<'s, [Start]>,
-        before: Option<Json>,
-    },
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Order")]
-struct Names {
-    processes: Vec<(u32, u32)>,
-    objects: Vec<(u32, u32, bool)>,
-    sees_old_mail: bool,
-}
-
-/// A [`Covered`], which leaves fields out and so needs their names.
-type Json = String;
 
 /// Saves a search.
 pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &Saved) -> io::Result<()> {
-    let front = postcard::to_allocvec(&Front::of(head, assumptions, saved)).map_err(io::Error::other)?;
+    let Assumptions { premises, splits } = *assumptions;
+    let front = Front { head: head.clone(), premises, splits: splits.to_words(), saved: Cow::Borrowed(saved) };
+    let front = postcard::to_allocvec(&front).map_err(io::Error::other)?;
     let mut file = temporary::beside(path)?;
     file.write_all(&[0; HEADER_BYTES as usize])?;
     let mut out = BufWriter::new(Crc32cWriter::new(&mut file));
     out.write_all(&(front.len() as u64).to_le_bytes())?;
     out.write_all(&front)?;
     if let Saved::Exhaustive(Position { visited, .. }) = saved {
-        for word in visited.states.iter().chain(&visited.pairs) {
-            out.write_all(&word.to_le_bytes())?;
+        for words in [&visited.states, &visited.pairs] {
+            [words.len() as u64].iter().chain(words).try_for_each(|word| out.write_all(&word.to_le_bytes()))?;
         }
     }
     let checksum = out.into_inner()?.crc32c();
@@ -128,45 +89,6 @@ pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &
     Ok(())
 }
 
-impl<'s> Front<'s> {
-    fn of(head: &Head, assumptions: &Assumptions, saved: &'s Saved) -> Self {
-        let (covered, search) = match saved {
-            Saved::Exhaustive(Position { coverage, bound, now, next, visited, names }) => {
-                let search = Search::Exhaustive {
-                    bound: *bound,
-                    now: now.into(),
-                    next: next.into(),
-                    names: names.clone(),
-                    wide: visited.fingerprints == Fingerprints::Bits128,
-                    states: visited.states.len(),
-                    pairs: visited.pairs.len(),
-                    forgotten: visited.forgotten,
-                };
-                (to_json(coverage, head), search)
-            }
-            Saved::Sampling(Sampled { coverage, delays, next, starts, before }) => {
-                let before = before.as_ref().map(|before| to_json(before, head));
-                let search = Search::Sampling { delays: *delays, next: *next, starts: Cow::Borrowed(starts), before };
-                (to_json(coverage, head), search)
-            }
-        };
-        let Assumptions { premises: Premises { fates, reads_clock }, splits } = *assumptions;
-        let at_send = fates == Fates::AtSend;
-        Self { head: head.clone(), at_send, reads_clock, splits: splits.to_words(), covered, search }
-    }
-}
-
-fn to_json(coverage: &Coverage, head: &Head) -> Json {
-    // Why it stopped is not known: it goes on.
-    let covered = coverage.to_wire(&Stop::Interrupted, head.subject.settings.clone());
-    serde_json::to_string(&covered).unwrap_or_else(|error| crate::bug!("its coverage is not valid JSON: {error}"))
-}
-
-fn from_json(text: &str) -> io::Result<Coverage> {
-    let covered: Covered = serde_json::from_str(text).map_err(|_| damaged())?;
-    Coverage::from_wire(covered).map(|(coverage, _)| coverage).map_err(|_| damaged())
-}
-
 /// Reads a checkpoint: what it is of, what it took for granted, and how far it had come.
 pub(super) fn load(path: &Path) -> Result<(Head, Assumptions, Saved), String> {
     read(path).map_err(|error| match error.kind() {
@@ -180,22 +102,14 @@ fn read(path: &Path) -> io::Result<(Head, Assumptions, Saved)> {
     verify(&mut from)?;
     from.seek(SeekFrom::Start(HEADER_BYTES))?;
     let length = read_word(&mut from)?;
-    let Front { head, at_send, reads_clock, splits, covered, search } =
+    let Front { head, premises, splits, saved } =
         postcard::from_bytes(&read_up_to(&mut from, length)?).map_err(|_| damaged())?;
-    let coverage = from_json(&covered)?;
-    let saved = match search {
-        Search::Exhaustive { bound, now, next, names, wide, states, pairs, forgotten } => {
-            let mut words = |count: usize| (0..count).map(|_| read_word(&mut from)).collect::<io::Result<_>>();
-            let fingerprints = if wide { Fingerprints::Bits128 } else { Fingerprints::Bits64 };
-            let visited = Prints { fingerprints, states: words(states)?, pairs: words(pairs)?, forgotten };
-            Saved::Exhaustive(Position { coverage, bound, now: now.into(), next: next.into(), visited, names })
+    let mut saved = saved.into_owned();
+    if let Saved::Exhaustive(Position { visited, .. }) = &mut saved {
+        for words in [&mut visited.states, &mut visited.pairs] {
+            *words = (0..read_word(&mut from)?).map(|_| read_word(&mut from)).collect::<io::Result<_>>()?;
         }
-        Search::Sampling { delays, next, starts, before } => {
-            let before = before.as_deref().map(from_json).transpose()?.map(Box::new);
-            Saved::Sampling(Sampled { coverage, delays, next, starts: starts.into(), before })
-        }
-    };
-    let premises = Premises { fates: if at_send { Fates::AtSend } else { Fates::AtReceive }, reads_clock };
+    }
     let splits = Splits::from_words(&splits).ok_or_else(damaged)?;
     Ok((head, Assumptions { premises, splits }, saved))
 }

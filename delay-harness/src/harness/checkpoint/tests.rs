@@ -151,10 +151,10 @@ fn another_version_and_another_file_are_named() {
     let directory = tempfile::tempdir().unwrap();
     let path = saved(directory.path(), &sampling());
     let mut newer = std::fs::read(&path).unwrap();
-    newer[8] = 10;
+    newer[8] = 11;
     std::fs::write(&path, newer).unwrap();
     let error = open(directory.path(), &subject()).unwrap_err();
-    assert!(error.ends_with("it was written by a newer delay: version 10; this one reads 9"), "{error}");
+    assert!(error.ends_with("it was written by a newer delay: version 11; this one reads 10"), "{error}");
     std::fs::write(&path, "a letter to a friend, longer than a header").unwrap();
     assert!(open(directory.path(), &subject()).unwrap_err().ends_with("it is not a saved search"));
 }

@@ -8,9 +8,9 @@ use super::sampler::Sampler;
 use delay_core::live::Status;
 use delay_formats::{
     coverage::{count, grouped},
+    event::{Setback, Verb},
     protocol::{Reach, ReachedLine},
     site::{Site, is_users},
-    trace::action::{self, Action},
     verdict::{Deviation, place},
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -37,9 +37,12 @@ impl Tally {
         let key = |site: Site| is_users(site).then(|| (site.file(), site.line()));
         let mut outcomes: BTreeMap<_, BTreeSet<_>> =
             sampler.waits.iter().filter_map(|site| Some((key(*site)?, BTreeSet::new()))).collect();
-        for event in sampler.live.events().iter().filter(|event| event.action() != Action::Waits) {
+        for event in sampler.live.events().iter().filter(|event| event.action.verb != Verb::Waits) {
             if let Some(key) = event.place.and_then(key) {
-                outcomes.entry(key).or_default().insert(action::outcome(&event.text));
+                outcomes
+                    .entry(key)
+                    .or_default()
+                    .insert(event.action.verb.setback().map_or_else(|| Ok(event.action.outcome()), Err));
             }
         }
         for ((file, line), outcomes) in outcomes {
@@ -48,8 +51,8 @@ impl Tally {
             line.executions += u64::from(!outcomes.is_empty());
             for outcome in outcomes {
                 match outcome {
-                    Ok(name) => *line.succeeded.entry(name.to_owned()).or_default() += 1,
-                    Err(name) => *line.failed.entry(name.to_owned()).or_default() += 1,
+                    Ok(name) => *line.succeeded.entry(name).or_default() += 1,
+                    Err(setback) => *line.failed.entry(setback.to_string()).or_default() += 1,
                 }
             }
         }
@@ -113,13 +116,13 @@ pub(super) fn only_failures(mut sampler: Sampler<'_, '_>) -> Option<String> {
     let mut executions = 1;
     loop {
         for event in sampler.live.events() {
-            match (action::outcome(&event.text), event.place) {
-                _ if action::communicates(&event.text) => {
+            match (event.action.verb.setback(), event.place) {
+                _ if event.action.verb.communicates() => {
                     cleared.insert(event.process.clone());
                 }
-                (Err(failure @ (action::REFUSED | action::CLOSED)), Some(site)) => {
-                    let key = (failure == action::CLOSED, event.process.clone());
-                    failed.entry(key).or_insert_with(|| format!("{} at {}", event.text, place(site)));
+                (Some(setback @ (Setback::Refused | Setback::Closed)), Some(site)) => {
+                    let key = (setback == Setback::Closed, event.process.clone());
+                    failed.entry(key).or_insert_with(|| format!("{} at {}", event.action, place(site)));
                 }
                 _ => {}
             }

@@ -46,7 +46,7 @@ pub(in crate::harness) fn first_difference(one: &[Event], other: &[Event]) -> Op
     let words = |event: Option<&Event>| {
         let Some(event) = event else { return "nothing more".to_owned() };
         let at = event.user_site().map(|site| format!(" at {}", place(site))).unwrap_or_default();
-        format!("{} {}{at}", event.process, event.text.replace('\n', " "))
+        format!("{} {}{at}", event.process, event.action.to_string().replace('\n', " "))
     };
     let mut pairs = (0..one.len().max(other.len())).map(|at| (words(one.get(at)), words(other.get(at))));
     let (one, other) = pairs.find(|(one, other)| one != other)?;

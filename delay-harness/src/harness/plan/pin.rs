@@ -23,7 +23,7 @@ use delay_formats::{
     verdict::{Finding, Violation},
 };
 
-/// Most findings around one pin that are confirmed in vain.
+/// How many unconfirmed failures one pin may cause before we give up.
 const UNCONFIRMED_MAX: u32 = 8;
 
 /// The exact replay of a short pin may go on for so many steps.

@@ -7,7 +7,7 @@ use crate::harness::{
     warn,
 };
 use delay_formats::{
-    coverage::{Corner, Doubt},
+    coverage::{Corner, Doubt, Summary},
     profile,
     protocol::{ErrorKind, Verdict},
     verdict::Stop,
@@ -73,7 +73,11 @@ impl Run<'_, '_> {
         }
         let is_open = doubt.is_some() || config.expect == Expect::Fail;
         let mut finished = finished(if is_open { Verdict::Unfinished } else { Verdict::Passed }, Some(report));
-        let summary = if is_open { summary } else { report.coverage.pass_line(&report.stop) };
+        let summary = if is_open {
+            Summary { has_only_failures: doubt == Some(Doubt::OnlyFailures), ..summary.into() }
+        } else {
+            report.coverage.pass_summary(&report.stop)
+        };
         (finished.coverage, finished.summary) = (coverage, Some(summary));
         Ended { finished, panics_with: None }
     }

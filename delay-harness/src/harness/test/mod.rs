@@ -30,9 +30,10 @@ use delay_formats::{
     coverage::FRESH_STATICS,
     memory,
     protocol::{
-        Command, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent, REQUEST_ENV,
-        Request, Started, Terms, TestRecord, VERSION, Verdict as VerdictEvent, quoted, suggested,
+        Command, Covered, Emitter, ErrorKind, Event, Finding, Finished, Overrides, Progress as ProgressEvent,
+        REQUEST_ENV, Request, Started, Terms, TestRecord, VERSION, Verdict as VerdictEvent, quoted, suggested,
     },
+    report::Row,
     settings::{Algorithm, Limits},
     trace::{TestName, Trace, pin, text},
     verdict::{Stop, Violation},
@@ -147,7 +148,8 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
     Finished {
         verdict,
         coverage: report.map(Report::sentences).unwrap_or_default(),
-        summary: report.map(|report| if problem(&report.stop).is_some() { String::new() } else { report.summary() }),
+        summary: report
+            .map(|report| if problem(&report.stop).is_some() { String::new() } else { report.summary() }.into()),
         executions: coverage.map_or(0, |coverage| coverage.totals.executions),
         steps: coverage.map_or(0, |coverage| coverage.totals.steps),
         states: coverage.map_or(0, |coverage| coverage.states),
@@ -161,7 +163,7 @@ fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
     let (limits, Config { budget, expect, .. }) = (resolved.settings().limits, resolved.config);
     let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
     let terms = Terms::new(budget, limits.process_memory().min(own));
-    Terms { expects_failure: expect == Expect::Fail, error_if_open, ..terms }
+    Terms { budget_ms: Some(milliseconds(budget)), expects_failure: expect == Expect::Fail, error_if_open, ..terms }
 }
 
 fn tell_progress(emitter: &Emitter, interrupted: &AtomicBool, elapsed: Duration, progress: &Progress) {
@@ -203,7 +205,7 @@ impl<'b> Run<'_, 'b> {
         }
         let request = match env::var_os(REQUEST_ENV).map(|path| Request::load(Path::new(&path))).transpose() {
             Ok(request) => request,
-            Err(error) => return self.error(ErrorKind::Invalid, error.to_string(), None),
+            Err(error) => return self.error(ErrorKind::Invalid, error, None),
         };
         let overrides = request.as_ref().map(|request| request.overrides.clone()).unwrap_or_default();
         let resolved = match self.resolve(config, &overrides) {
@@ -276,7 +278,7 @@ impl<'b> Run<'_, 'b> {
     /// Where the search is saved, if it is.
     fn checkpoint(&self, resolved: &Resolved) -> Result<Option<Checkpoint>, String> {
         let Some(place) = &resolved.place else { return Ok(None) };
-        let shard = resolved.config.shard.into();
+        let shard = resolved.config.shard;
         let subject = Subject { test: self.name.clone(), settings: resolved.words(), shard };
         let checkpoint = Checkpoint::open(place, &subject)?;
         if let Some(text) = checkpoint.greeting(place) {
@@ -355,7 +357,7 @@ impl<'b> Run<'_, 'b> {
             // Some doubts only show when shards are merged.
             settings.insert("inconclusive".to_owned(), "deny".to_owned());
         }
-        ended.finished.covered = Some(Box::new(report.coverage.to_wire(&report.stop, settings)));
+        ended.finished.covered = Some(Box::new(Covered::new(report.coverage.clone(), &report.stop, settings)));
         ended
     }
 
@@ -435,7 +437,7 @@ impl<'b> Run<'_, 'b> {
     fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
         let finding = self.finding(failure, how, path, pins);
         self.emitter.send(Event::Finding(finding.clone()));
-        finding.report
+        finding.report.to_string()
     }
 
     /// The report of a failure, with the commands that replay and pin the trace in the file `path`.
@@ -443,7 +445,8 @@ impl<'b> Run<'_, 'b> {
         let replay = path.map(|path| suggested(&format!("replay {}", quoted(&self.shown(path)))));
         let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
         if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
-            report.extend(["keep it with:   ", &suggested(&format!("pin {}", quoted(&self.shown(path)))), "\n"]);
+            let pin = suggested(&format!("pin {}", quoted(&self.shown(path))));
+            report.rows.push(Row::verbatim(format!("keep it with:   {pin}")));
         }
         Finding {
             title: failure::title(failure),

@@ -17,9 +17,7 @@ use crate::{
 use delay_core::live::panics;
 use delay_formats::{
     panics::text_of,
-    protocol::{
-        ErrorKind, Event, Pin as PinEvent, PinVerdict, Verdict as VerdictEvent, dormant_pin, missing_event, stale_pin,
-    },
+    protocol::{ErrorKind, Event, Pin as PinEvent, PinState, Verdict as VerdictEvent},
     settings::Algorithm,
     trace::{Line, Trace, Verdict, pin, text},
     verdict::Violation,
@@ -63,7 +61,7 @@ pub(super) fn is_setup_mistake(violation: &Violation) -> bool {
 }
 
 fn missing(Line { process, text, .. }: &Line) -> String {
-    missing_event(&format!("{process} {text}"))
+    format!("{process} {text}")
 }
 
 /// Whether this run is part of one of insta's workflows.
@@ -98,7 +96,7 @@ impl Run<'_, '_> {
         pins
     }
 
-    fn try_pin(&self, resolved: &Resolved, trace: &Trace) -> Result<Tried, String> {
+    pub(super) fn try_pin(&self, resolved: &Resolved, trace: &Trace) -> Result<Tried, String> {
         // Minimising a failure takes time of its own.
         let on_failure = &|_: &Failure| self.tell_terms(resolved, Some(ErrorKind::Invalid));
         let tried =
@@ -112,38 +110,41 @@ impl Run<'_, '_> {
     /// Answers a request of `cargo delay pin`.
     pub(super) fn follow_file(&self, resolved: &Resolved, trace: &Path, to: &Path) -> Ended {
         let invalid = |error: pin::PinError| (ErrorKind::Invalid, error.to_string());
-        let now = pin::load(trace).map_err(invalid).and_then(|trace| self.follow(resolved, trace));
-        match now.and_then(|now| pin::save(to, &text::print(&now)).map_err(invalid)) {
+        let now = pin::load(trace).map_err(invalid).and_then(|then| self.follow(resolved, then, trace));
+        match now.and_then(|now| now.map_or(Ok(()), |now| pin::save(to, &text::print(&now)).map_err(invalid))) {
             Ok(()) => Ended { finished: finished(VerdictEvent::Passed, None), panics_with: None },
             Err((kind, message)) => self.error(kind, message, None),
         }
     }
 
     /// The trace of the pinned failure as it happens now. Without that failure, the same incident with the verdict `pass`.
-    fn follow(&self, resolved: &Resolved, trace: Trace) -> Result<Trace, (ErrorKind, String)> {
+    ///
+    /// If the incident cannot be staged, there is no trace, and the command is told the state of the pin in the file `path`.
+    fn follow(&self, resolved: &Resolved, trace: Trace, path: &Path) -> Result<Option<Trace>, (ErrorKind, String)> {
         let Tried { status, exact, .. } = self.try_pin(resolved, &trace).map_err(|why| (ErrorKind::Invalid, why))?;
-        match status {
+        let state = match status {
             PinStatus::Fails(failure) if is_setup_mistake(&failure.violation) => {
                 return Err((
                     ErrorKind::Invalid,
                     format!("this is a mistake in the test's set-up: {}", failure.violation),
                 ));
             }
-            PinStatus::Fails(failure) => return Ok(failure.trace),
-            PinStatus::Stale(event) => return Err((ErrorKind::Diverged, missing(&event))),
+            PinStatus::Fails(failure) => return Ok(Some(failure.trace)),
             PinStatus::Undecided(why) => return Err((ErrorKind::Invalid, why)),
-            PinStatus::Dormant(event) => self.emitter.send(Event::Note { text: missing(&event) }),
-            PinStatus::Staged if has_same_events(&trace, &exact.trace) => return Ok(exact.trace),
-            PinStatus::Staged => {}
-        }
-        Ok(Trace { verdict: Verdict::Pass, violation: Vec::new(), ..trace })
+            PinStatus::Staged if has_same_events(&trace, &exact.trace) => return Ok(Some(exact.trace)),
+            PinStatus::Staged => return Ok(Some(Trace { verdict: Verdict::Pass, violation: Vec::new(), ..trace })),
+            PinStatus::Stale(event) => PinState::Stale { missing: missing(&event) },
+            PinStatus::Dormant(event) => PinState::Dormant { missing: missing(&event) },
+        };
+        self.tell_pin(&pin::name(&trace), state, path);
+        Ok(None)
     }
 
     fn judge(&self, resolved: &Resolved, pins: &mut Pins, pinned: &pin::Pin, tried: Tried) {
-        let (name, path) = (&pinned.name, self.shown(&pinned.path));
+        let name = &pinned.name;
         // Without a failure, the old events are the only record of the bug.
         let mut latest = &pinned.trace;
-        let verdict = match &tried.status {
+        let state = match &tried.status {
             PinStatus::Fails(failure) => {
                 pins.violations.push(failure.violation.clone());
                 if !is_setup_mistake(&failure.violation) {
@@ -153,28 +154,19 @@ impl Run<'_, '_> {
                     let file = if tried.tries == 0 { Some(pinned.path.clone()) } else { self.save_near(name, failure) };
                     self.fail(pins, failure, (&format!("the pinned trace {name} fails"), "pinned"), file.as_deref());
                 }
-                PinVerdict::Fails
+                PinState::Fails
             }
             PinStatus::Staged if pinned.trace.verdict == Verdict::Fail && tried.other.is_none() => {
                 self.say(&format!("the pinned trace {name} no longer fails"));
-                PinVerdict::Fixed
+                PinState::Fixed
             }
-            PinStatus::Staged => PinVerdict::Passes,
-            PinStatus::Dormant(event) => {
-                self.note(dormant_pin(&path, &missing(event)));
-                PinVerdict::Passes
-            }
-            PinStatus::Stale(event) => {
-                self.warn(stale_pin(&path, &missing(event)));
-                PinVerdict::Diverged
-            }
-            PinStatus::Undecided(why) => {
-                self.warn(format!("the pin {path} has neither passed nor failed: {why}"));
-                return self.hand_to_insta(name, latest);
-            }
+            PinStatus::Staged => PinState::Passes,
+            PinStatus::Dormant(event) => PinState::Dormant { missing: missing(event) },
+            PinStatus::Stale(event) => PinState::Stale { missing: missing(event) },
+            PinStatus::Undecided(why) => PinState::Undecided { why: why.clone() },
         };
         self.hand_to_insta(name, latest);
-        self.tell_pin(name, verdict, &pinned.path);
+        self.tell_pin(name, state, &pinned.path);
         if let Some(other) = tried.other {
             self.judge_other(resolved, pins, name, other);
         }
@@ -206,8 +198,13 @@ impl Run<'_, '_> {
         self.say(&format!("{what}: {report}"));
     }
 
-    fn tell_pin(&self, name: &str, verdict: PinVerdict, path: &Path) {
-        self.emitter.send(Event::Pin(PinEvent { name: name.to_owned(), verdict, path: path.display().to_string() }));
+    fn tell_pin(&self, name: &str, state: PinState, path: &Path) {
+        match state.remark(&self.shown(path)) {
+            Some(remark) if state.is_warned_of() => self.warn(remark),
+            Some(remark) => self.note(remark),
+            None => {}
+        }
+        self.emitter.send(Event::Pin(PinEvent { name: name.to_owned(), state, path: path.display().to_string() }));
     }
 
     fn complain(&self, pins: &mut Pins, message: String) {
@@ -235,7 +232,7 @@ impl Run<'_, '_> {
             self.warn(format!("insta cannot write the pin {name} in {}: {why}", directory.display()));
         } else if pending.exists() {
             self.say(&format!("a pinned trace waits for `cargo insta review`: {}", pending.display()));
-            self.tell_pin(name, PinVerdict::Pending, &pending);
+            self.tell_pin(name, PinState::Pending, &pending);
         }
     }
 }

@@ -1,33 +1,46 @@
 //! Replays one trace for a person: at the request of `cargo delay replay`, or of the variable `DELAY_REPLAY`.
+//!
+//! Invariant: a trace whose decisions no longer fail gets the same search as a pin, so a replay and a pin agree.
 
 use super::{Ended, Run, finished};
 use crate::{
     harness::{
         config::{Expect, Resolved},
         failure,
+        plan::pin::PinStatus,
         schedule::columns,
         session::{Failure, Shown},
     },
-    replay::{self, Replayed},
+    replay::Replayed,
 };
 use delay_formats::{
+    overrides::{REPLAY_ENV, STOP_AT_ENV, variable},
     protocol::{ATTACHED_ENV, ErrorKind, Event, ReplayOutcome, Replayed as ReplayedEvent, Verdict as VerdictEvent},
-    trace::{TestName, Trace, Verdict, pin},
-    variables,
+    report::Report,
+    trace::{Line, TestName, Trace, Verdict, incident::Symptom, pin},
 };
 use std::path::{Path, PathBuf};
+
+/// The execution that a replay shows, and how it compares with the trace.
+struct Compared {
+    now: Replayed,
+    outcome: ReplayOutcome,
+    /// One line on what has happened.
+    seen: String,
+}
 
 impl Run<'_, '_> {
     /// Answers a replay request.
     pub(super) fn replay_file(&self, resolved: &Resolved, path: &Path) -> Ended {
         let loaded = pin::load(path).map_err(|error| error.to_string());
-        let (now, trace) = match loaded.and_then(|trace| Ok((self.show(resolved, &trace, &Shown::Yes)?, trace))) {
-            Ok(both) => both,
-            Err(message) => return self.error(ErrorKind::Invalid, message, None),
-        };
-        let ((outcome, seen), report) = (compare(&trace, &now), report(now.closest()));
-        self.save_notes(&now.closest().trace, &now.closest().story);
-        self.say(&report);
+        let (Compared { now, outcome, seen }, trace) =
+            match loaded.and_then(|trace| Ok((self.show(resolved, &trace, &Shown::Yes)?, trace))) {
+                Ok(both) => both,
+                Err(message) => return self.error(ErrorKind::Invalid, message, None),
+            };
+        let report = report(&now);
+        self.save_notes(&now.trace, &now.story);
+        self.say(&report.to_string());
         self.emitter.send(Event::Replayed(ReplayedEvent {
             outcome,
             recorded: sentence(&trace),
@@ -45,8 +58,8 @@ impl Run<'_, '_> {
 
     /// Does what `DELAY_REPLAY` asks for. `None` if the test is to search as usual.
     pub(super) fn replay_by_variable(&self, resolved: &Resolved) -> Option<Ended> {
-        let Some(value) = variables::text("DELAY_REPLAY") else {
-            if variables::text("DELAY_STOP_AT").is_some() {
+        let Some(value) = variable(REPLAY_ENV) else {
+            if variable(STOP_AT_ENV).is_some() {
                 self.warn("DELAY_STOP_AT has no effect without DELAY_REPLAY".to_owned());
             }
             return None;
@@ -58,16 +71,15 @@ impl Run<'_, '_> {
             Ok(trace) => Some(trace).filter(|trace| self.is_called(&trace.test))?,
             Err(error) => return invalid(error.to_string()),
         };
-        let stop = variables::text("DELAY_STOP_AT");
-        let now = match self.show(resolved, &trace, &stop.clone().map_or(Shown::Once, Shown::Until)) {
-            Ok(now) => now,
-            Err(message) => return invalid(message),
-        };
-        let closest = now.closest();
+        let stop = variable(STOP_AT_ENV);
+        let Compared { now, outcome, seen } =
+            match self.show(resolved, &trace, &stop.clone().map_or(Shown::Once, Shown::Until)) {
+                Ok(compared) => compared,
+                Err(message) => return invalid(message),
+            };
         if stop.is_none() {
-            self.say(&report(closest));
-        } else if variables::text(ATTACHED_ENV).is_some() {
-            let (outcome, seen) = compare(&trace, &now);
+            self.say(&report(&now).to_string());
+        } else if variable(ATTACHED_ENV).is_some() {
             let (how, code) = match outcome {
                 ReplayOutcome::AsRecorded => ("as recorded", 0),
                 ReplayOutcome::VerdictDiffers => ("not as recorded", 100),
@@ -76,15 +88,15 @@ impl Run<'_, '_> {
             self.say(&format!("{how}: {seen}"));
             std::process::exit(code);
         }
-        let (verdict, panics_with) = match (&closest.violation, compare(&trace, &now)) {
+        let (verdict, panics_with) = match (&now.violation, outcome) {
             (Some(_), _) if resolved.config.expect == Expect::Fail => (VerdictEvent::ExpectedFailure, None),
             (Some(violation), _) => (VerdictEvent::Failed, Some(format!("{}: {violation}", self.name.path))),
             // The variable may be set for good in an editor, and one execution proves nothing.
             (None, _) if is_last => return None,
-            (None, (ReplayOutcome::Diverged, seen)) => return Some(self.error(ErrorKind::Diverged, seen, None)),
+            (None, ReplayOutcome::Diverged) => return Some(self.error(ErrorKind::Diverged, seen, None)),
             (None, _) => (VerdictEvent::Passed, None),
         };
-        self.say(&format!("replayed one execution, without a search: {}", sentence(&closest.trace)));
+        self.say(&format!("replayed the trace instead of searching: {seen}"));
         Some(Ended { finished: finished(verdict, None), panics_with })
     }
 
@@ -104,36 +116,47 @@ impl Run<'_, '_> {
         candidates.find(|path| path.exists()).unwrap_or_else(|| path.into())
     }
 
-    fn show(&self, resolved: &Resolved, trace: &Trace, shown: &Shown) -> Result<Replayed, String> {
-        let now = self.replay(resolved, trace, shown)?;
-        if let Some(repaired) = &now.repaired {
-            let problem = repaired.problem().map(|problem| format!("; {problem}")).unwrap_or_default();
-            self.warn(format!("the program has changed, so the trace was followed by its events{problem}"));
+    /// Shows the execution of a `trace`. If that does not fail, shows the failure that the search of a pin finds nearby.
+    fn show(&self, resolved: &Resolved, trace: &Trace, shown: &Shown) -> Result<Compared, String> {
+        // The breakpoints of a debugger are to be hit in the first execution.
+        let first = self.replay(resolved, trace, if *shown == Shown::Once { shown } else { &Shown::No })?;
+        let status = (first.trace.verdict != Verdict::Fail)
+            .then(|| self.try_pin(resolved, trace))
+            .transpose()?
+            .map(|it| it.status);
+        let now = match &status {
+            Some(PinStatus::Fails(failure)) => self.replay(resolved, &failure.trace, shown)?,
+            _ if *shown == Shown::Once => first,
+            _ => self.replay(resolved, trace, shown)?,
+        };
+        let (outcome, seen) = compare(trace, &now.trace, status);
+        if outcome == ReplayOutcome::AsRecorded && now.trace.events != trace.events {
+            self.warn("the program has changed, so this execution has other events than the trace".to_owned());
         }
-        Ok(now)
+        Ok(Compared { now, outcome, seen })
     }
 }
 
-fn report(now: &Replayed) -> String {
+fn report(now: &Replayed) -> Report {
     Failure::of(now).map_or_else(
         || failure::passing_schedule(&now.story, columns()),
         |failure| failure::report_within(columns(), &failure, "replayed", None),
     )
 }
 
-/// How a replay compares with its trace, and what was seen.
-fn compare(then: &Trace, replayed: &Replayed) -> (ReplayOutcome, String) {
-    let now = &replayed.closest().trace;
-    let is_repaired = replayed.repaired.as_ref().is_some_and(|repaired| repaired.unfollowed.is_empty());
-    let differs = now.verdict != then.verdict;
-    if !is_repaired && matches!(replayed.trace.verdict, Verdict::Diverged { .. }) {
-        return (ReplayOutcome::Diverged, sentence(now));
-    }
-    match replay::first_event_difference(&then.events, &now.events) {
-        _ if differs => (ReplayOutcome::VerdictDiffers, sentence(now)),
-        Some(_) if is_repaired && now.violation != then.violation => (ReplayOutcome::Diverged, sentence(now)),
-        Some((step, expected, saw)) if !is_repaired => (ReplayOutcome::Diverged, divergence(step, &expected, &saw)),
-        _ => (ReplayOutcome::AsRecorded, sentence(now)),
+/// How a replay compares with its trace, and what was seen. There is a `status` if the trace's own decisions have not failed.
+fn compare(then: &Trace, now: &Trace, status: Option<PinStatus>) -> (ReplayOutcome, String) {
+    let symptom = |trace: &Trace| trace.violation.first().map(|line| Symptom::of(line));
+    let by_verdict =
+        |verdict| if then.verdict == verdict { ReplayOutcome::AsRecorded } else { ReplayOutcome::VerdictDiffers };
+    match status {
+        Some(PinStatus::Dormant(Line { step, process, text }) | PinStatus::Stale(Line { step, process, text })) => {
+            (ReplayOutcome::Diverged, format!("diverged at step {step}: `{process} {text}` no longer happens"))
+        }
+        Some(PinStatus::Undecided(why)) => (ReplayOutcome::Diverged, why),
+        Some(PinStatus::Staged) => (by_verdict(Verdict::Pass), "pass".to_owned()),
+        _ if then.verdict == Verdict::Fail && symptom(then) != symptom(now) => (ReplayOutcome::Diverged, sentence(now)),
+        Some(PinStatus::Fails(_)) | None => (by_verdict(Verdict::Fail), sentence(now)),
     }
 }
 
@@ -141,10 +164,6 @@ fn sentence(trace: &Trace) -> String {
     match &trace.verdict {
         Verdict::Fail => trace.violation.first().map_or("fail".to_owned(), |violation| format!("fail: {violation}")),
         Verdict::Pass => "pass".to_owned(),
-        Verdict::Diverged { step, expected, saw } => divergence(*step, expected, saw),
+        Verdict::Diverged { step, expected, saw } => format!("diverged at step {step}: expected {expected}, saw {saw}"),
     }
-}
-
-fn divergence(step: u64, expected: &str, saw: &str) -> String {
-    format!("diverged at step {step}: expected {expected}, saw {saw}")
 }

@@ -9,8 +9,10 @@ use crate::harness::{
     warn,
 };
 use delay_formats::{
+    coverage::LimitKind,
     numbers::count,
     protocol::{BEYOND_BOUND_RISK, Emitter, Event, Finding, Finished, Terms, Verdict},
+    report::Row,
     symptom::{self, KIND_SEPARATOR, of_message, of_statement},
     trace::pin,
     verdict::Violation,
@@ -58,10 +60,10 @@ impl<'a> Accepted<'a> {
             found += u64::from(is_found);
             emitter.send(Event::Accepted { name: (*name).clone(), is_found });
         }
-        for statement in finished.summary.iter_mut().chain([&mut finished.coverage]).filter(|_| found > 0) {
-            // A narrow terminal shows only the first clause.
-            let end = statement.find([';', '\n']).unwrap_or(statement.len());
-            statement.insert_str(end, &format!(", and {} beyond the bound", count(found, "accepted finding")));
+        if found > 0 {
+            let accepted = format!("{} beyond the bound", count(found, "accepted finding"));
+            finished.summary.iter_mut().for_each(|summary| summary.extend_first_clause(&format!(", and {accepted}")));
+            finished.coverage.extend(["\n  ", &accepted]);
         }
     }
 }
@@ -124,9 +126,9 @@ impl Run<'_, '_> {
         self.save_notes(&risk.trace, &risk.story);
         let finding = self.risk_finding(risk, config, pins, path);
         let finished = &mut ended.finished;
-        for statement in finished.summary.iter_mut().chain([&mut finished.coverage]) {
-            statement.extend(["\n  ", &config.excess(risk.trace.delays)]);
-        }
+        let excess = config.excess(risk.trace.delays);
+        finished.coverage.extend(["\n  ", &excess]);
+        finished.summary.iter_mut().for_each(|summary| summary.limits.push(LimitKind::Remark.of(&excess)));
         if is_denied {
             self.say(&format!("{name}: {}", finding.report));
             if pins.lack(&risk.violation) {
@@ -145,7 +147,7 @@ impl Run<'_, '_> {
     }
 
     fn risk_finding(&self, risk: &Failure, config: &Config, pins: &Pins, path: Option<&Path>) -> Finding {
-        let finding = self.finding(risk, "found by a sample beyond the bound", path, pins);
+        let mut finding = self.finding(risk, "found by a sample beyond the bound", path, pins);
         let deny = if config.beyond_bound == BeyondBound::Deny { "it is denied by" } else { "deny it with:  " };
         let (package, test) = (&self.name.package, &self.name.path);
         let entry = format!(
@@ -153,11 +155,11 @@ impl Run<'_, '_> {
              [[overrides]]\nfilter = 'package(={package}) & test(={test})'\n{}",
             symptom::setting([&name_of(&risk.violation, &self.manifest_dir, test)])
         );
-        let report = format!(
-            "{}\nrisk `{BEYOND_BOUND_RISK}`: {}\n{deny} {HOW_TO_DENY}\nturn it off by: {HOW_TO_TURN_OFF}\n{entry}\n",
-            finding.report,
+        let advice = format!(
+            "risk `{BEYOND_BOUND_RISK}`: {}\n{deny} {HOW_TO_DENY}\nturn it off by: {HOW_TO_TURN_OFF}\n{entry}",
             config.excess(risk.trace.delays)
         );
-        Finding { report, ..finding }
+        finding.report.rows.extend([Row::BLANK, Row::Verbatim(advice)]);
+        finding
     }
 }

@@ -26,7 +26,7 @@ use delay_explorers::{
 };
 use delay_formats::{
     limits::LONG_STEPS,
-    trace::{Line, Trace, action, wording::Symptom},
+    trace::{Line, Trace, incident::Symptom},
     verdict::{Finding, Goal, Violation},
 };
 use script::Script;
@@ -113,8 +113,7 @@ impl<'t> Search<'t> {
     pub(crate) fn is_another_program(&self) -> bool {
         let seen = self.signs.seen_verbs();
         [self.reached + 1, self.script.cues.len()].into_iter().all(|count| {
-            let verbs: BTreeSet<_> =
-                self.script.cues.iter().take(count).map(|cue| action::verb(&cue.line.text)).collect();
+            let verbs: BTreeSet<_> = self.script.cues.iter().take(count).map(|cue| cue.action.verb).collect();
             2 * verbs.intersection(&seen).count() < verbs.len()
         })
     }

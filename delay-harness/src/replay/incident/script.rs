@@ -2,11 +2,11 @@
 
 use super::signs::{Id, Sign, Signs};
 use delay_formats::{
+    event::{Action, LOOP, Verb},
     settings::fault::Kind,
     trace::{
         Line, Trace,
-        action::{self, Action, LOOP},
-        wording::{self, Trigger},
+        incident::{self, Trigger},
     },
 };
 use std::{
@@ -17,6 +17,7 @@ use std::{
 /// One event of the pin.
 pub(super) struct Cue<'t> {
     pub(super) line: &'t Line,
+    pub(super) action: Action,
     pub(super) sign: Sign,
     pub(super) trigger: Trigger,
     /// The index of the cue that has sent the message which this cue receives, delivers or harms.
@@ -80,17 +81,17 @@ impl<'t> Script<'t> {
 fn cues<'t>(trace: &'t Trace, signs: &mut Signs) -> Vec<Cue<'t>> {
     let (mut cues, mut deviations) = (Vec::<Cue<'_>>::new(), trace.schedule.iter().peekable());
     let (mut kinds, mut texts) = (BTreeMap::new(), BTreeMap::new());
-    let mut under_way = BTreeMap::<&str, VecDeque<usize>>::new();
-    for line in trace.events.iter().filter(|line| line.process != LOOP) {
-        let Some(sign) = signs.of_line(line) else { continue };
-        let (trigger, action) = (Trigger::of(line), Action::of(&line.text));
-        let sent = wording::routes(line).iter().find_map(|route| {
-            let queue = under_way.get_mut(route.as_str())?;
-            let is_gone = matches!(action, Action::Receives(_) | Action::Loses(_));
+    let mut under_way = BTreeMap::<String, VecDeque<usize>>::new();
+    for (line, action) in trace.events.iter().zip(trace.actions()).filter(|(line, _)| line.process != LOOP) {
+        let Some(sign) = signs.of_pinned(&line.process, &action) else { continue };
+        let trigger = Trigger::of(&line.process, &action);
+        let sent = incident::mailboxes(&line.process, &action).into_iter().find_map(|mailbox| {
+            let queue = under_way.get_mut(&action.route(mailbox))?;
+            let is_gone = action.verb.is_receipt() || action.verb == Verb::Loses;
             if is_gone { queue.pop_front() } else { queue.front().copied() }
         });
-        if let Action::Sends(route) = action {
-            under_way.entry(route).or_default().push_back(cues.len());
+        if action.verb == Verb::Sends {
+            under_way.entry(action.route(&action.object)).or_default().push_back(cues.len());
         }
         if let (Trigger::Mishap(kind), Some(send)) = (trigger, cues.last_mut().filter(|it| it.line.step == line.step)) {
             send.fate = Some(kind);
@@ -101,6 +102,7 @@ fn cues<'t>(trace: &'t Trace, signs: &mut Signs) -> Vec<Cue<'t>> {
         let deviation = std::iter::from_fn(|| deviations.next_if(|it| u64::from(it.step) < line.step)).last();
         cues.push(Cue {
             line,
+            action,
             sign,
             trigger,
             sent,
@@ -116,7 +118,7 @@ fn cues<'t>(trace: &'t Trace, signs: &mut Signs) -> Vec<Cue<'t>> {
 fn stalls(cues: &[Cue<'_>]) -> Vec<Stall> {
     let (mut gaps, mut silent_from, mut under_way) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
     for (at, cue) in cues.iter().enumerate() {
-        let (role, action) = (cue.sign.role, Action::of(&cue.line.text));
+        let role = cue.sign.role;
         let received = cue.sent.and_then(|sent| under_way.remove(&sent));
         if cue.trigger.is_injected() {
             continue;
@@ -125,9 +127,9 @@ fn stalls(cues: &[Cue<'_>]) -> Vec<Stall> {
         gaps.push(Stall { what: Stalled::Task(role), from, until: at });
         // If the receiver has not moved since the send, its own stall explains the late message.
         gaps.extend(received.filter(|it: &Stall| it.from < from).map(|it| Stall { until: at, ..it }));
-        match action {
-            Action::Ends | Action::IsAborted => _ = silent_from.remove(&role),
-            Action::Sends(route) if action::route(route).is_some() => {
+        match cue.action.verb {
+            Verb::Ends | Verb::IsAborted => _ = silent_from.remove(&role),
+            Verb::Sends => {
                 under_way.insert(at, Stall { what: Stalled::Messages(cue.sign), from: at + 1, until: cues.len() });
             }
             _ => {}

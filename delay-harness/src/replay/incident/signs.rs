@@ -4,8 +4,9 @@
 //! message and its peer. An unnamed or renamed task is known by the shapes of its events.
 
 use delay_formats::{
+    event::{Action, Verb},
     hash::IdSet,
-    trace::{Line, action, wording},
+    trace::incident::Shape,
 };
 use std::{
     cmp::Reverse,
@@ -48,8 +49,8 @@ type Repertoires = BTreeMap<Id, BTreeSet<Id>>;
 #[derive(Default)]
 pub(super) struct Signs {
     ids: BTreeMap<String, Id>,
-    /// The shape and the number of each text; `None` for an event that is ignored.
-    texts: BTreeMap<String, Option<(Id, Id)>>,
+    /// By the saved form of an event, its verb and the numbers of its shape and its text. An ignored event has no numbers.
+    texts: BTreeMap<String, (Verb, Option<(Id, Id)>)>,
     nodes: BTreeSet<String>,
     unnamed: IdSet<Id>,
     pinned: Repertoires,
@@ -62,16 +63,16 @@ pub(super) struct Signs {
 
 impl Signs {
     /// The sign of the pin's next event.
-    pub(super) fn of_line(&mut self, line: &Line) -> Option<Sign> {
-        self.nodes.extend(wording::started_node(&line.text).map(str::to_owned));
-        let ((shape, text), role) = (self.read(&line.text)?, self.id(&line.process));
+    pub(super) fn of_pinned(&mut self, process: &str, action: &Action) -> Option<Sign> {
+        self.nodes.extend((action.verb == Verb::StartsNode).then(|| action.object.clone()));
+        let ((shape, text), role) = (self.read(action)?, self.id(process));
         self.pinned.entry(role).or_default().extend([shape, text]);
         Some(Sign { role, shape, text })
     }
 
     /// The sign of an event that has just happened.
-    pub(super) fn of_event(&mut self, process: &str, text: &str) -> Option<Sign> {
-        let ((shape, text), task) = (self.read(text)?, self.id(process));
+    pub(super) fn of_event(&mut self, process: &str, action: &Action) -> Option<Sign> {
+        let ((shape, text), task) = (self.read(action)?, self.id(process));
         let seen = self.seen.entry(task).or_default();
         if seen.insert(text) {
             seen.insert(shape);
@@ -90,9 +91,9 @@ impl Signs {
     }
 
     /// The verbs of all events that any execution has had.
-    pub(super) fn seen_verbs(&self) -> BTreeSet<&str> {
-        let seen = self.texts.iter().filter(|(_, read)| read.is_some_and(|(_, text)| self.has_seen(text)));
-        seen.map(|(text, _)| action::verb(text)).collect()
+    pub(super) fn seen_verbs(&self) -> BTreeSet<Verb> {
+        let seen = self.texts.values().filter(|(_, read)| read.is_some_and(|(_, text)| self.has_seen(text)));
+        seen.map(|(verb, _)| *verb).collect()
     }
 
     /// Whether the pin has an event of this kind.
@@ -129,12 +130,13 @@ impl Signs {
         if self.is_cast { self.cast.get(&task).copied().unwrap_or(task) } else { task }
     }
 
-    fn read(&mut self, text: &str) -> Option<(Id, Id)> {
-        if let Some(known) = self.texts.get(text) {
+    fn read(&mut self, action: &Action) -> Option<(Id, Id)> {
+        let saved = action.saved();
+        if let Some((_, known)) = self.texts.get(&saved) {
             return *known;
         }
-        let read = wording::shape(text, &self.nodes).map(|shape| (self.id(&format!("like {shape}")), self.id(text)));
-        self.texts.insert(text.to_owned(), read);
+        let read = Shape::of(action, &self.nodes).map(|shape| (self.id(&format!("{shape:?}")), self.id(&saved)));
+        self.texts.insert(saved, (action.verb, read));
         read
     }
 

@@ -18,10 +18,7 @@ use delay_core::{
     },
 };
 use delay_explorers::{any::AnyExplorer, search::execution::driven::Driven};
-use delay_formats::{
-    settings::fault::Kind,
-    trace::{action::Action, wording::Trigger},
-};
+use delay_formats::{settings::fault::Kind, trace::incident::Trigger};
 use std::collections::BTreeMap;
 
 /// An event that repeats can stand for a cue up to so far ahead of the next landmark.
@@ -154,10 +151,10 @@ impl<'s> Stage<'s, '_, '_> {
         let events = live.events();
         let mut signs = Vec::new();
         for event in &events[events.iter().rposition(|event| event.step < step).map_or(0, |last| last + 1)..] {
-            let Some(sign) = self.signs.of_event(&event.process, &event.text) else { continue };
+            let Some(sign) = self.signs.of_event(&event.process, &event.action) else { continue };
             signs.push(sign);
             // A send over a network is awaited, so it comes first in its step.
-            if sends.len() < messages && matches!(event.action(), Action::Sends(_)) {
+            if sends.len() < messages && event.action.verb.is_send() {
                 sends.push(Some(sign));
             }
         }
@@ -386,7 +383,7 @@ impl<'s> Stage<'s, '_, '_> {
             self.driven.step(choice);
             let event = self.driven.live.events().iter().skip(before).find(|event| event.is_fault());
             self.effects
-                .extend(event.and_then(|it| self.signs.of_event(&it.process, &it.text)).map(|sign| (key, sign)));
+                .extend(event.and_then(|it| self.signs.of_event(&it.process, &it.action)).map(|sign| (key, sign)));
             self.driven.restart(self.explorer);
             self.driven.go_to(&at)?;
         }

@@ -7,8 +7,8 @@ use delay_core::{
     live::Live,
 };
 use delay_formats::{
+    event::Action,
     hash::{Domain, Fingerprint, IdMap},
-    trace::action::{first_line, without_numbers},
 };
 
 /// The point right after one step. The default is the start of the execution.
@@ -56,9 +56,15 @@ impl Moments {
     pub(super) fn push(&mut self, live: &Live<'_>, mover: Process) {
         let (world, events, index) = (live.world(), live.events(), self.all.len());
         let event = events.get(events.partition_point(|event| event.step < world.choices()));
-        let line = event.map_or("", |event| first_line(&event.text));
-        let hash = |text: &str| Fingerprint::of_text(Domain::Part, text).with(mover.number().into()).short();
-        let (text, shape, now) = (hash(line), hash(&without_numbers(line)), world.state.clock.now());
+        let action = event.map(|event| &event.action);
+        let hash = |action: Option<&Action>| {
+            let saved = action.map(Action::saved).unwrap_or_default();
+            Fingerprint::of_text(Domain::Part, saved.lines().next().unwrap_or_default())
+                .with(mover.number().into())
+                .short()
+        };
+        let (text, shape, now) =
+            (hash(action), hash(action.map(Action::without_numbers).as_ref()), world.state.clock.now());
         let (same, similar) = (self.by_text.entry(text).or_default(), self.by_time.entry((shape, now)).or_default());
         self.all.push((
             Moment { text: (text, same.len()), shape: (shape, similar.len()), now },

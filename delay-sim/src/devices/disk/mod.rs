@@ -65,7 +65,7 @@ pub(crate) struct Edit {
 }
 
 /// The call of the program that has made some changes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Call {
     pub(crate) host: usize,
     pub(crate) site: Site,
@@ -75,6 +75,8 @@ pub(crate) struct Call {
     pub(crate) text: String,
     /// For reports: what has to be synced, such as "the directory of `b`".
     pub(crate) target: String,
+    /// For reports: the index of the call in the timeline, if it is there.
+    pub(crate) activity: Option<usize>,
 }
 
 /// Edits that reach the disk together or not at all. There is at least one.

@@ -62,7 +62,7 @@ impl Crash {
             };
             let stack = mem::replace(&mut scheduler.me().origin.stack, call.stack);
             if let Some(timeline) = scheduler.timeline().filter(|_| !fate.is_kept()) {
-                timeline.lose(call.host, &part, &call.text).site = call.site;
+                timeline.lose(call.host, call.activity, &(part.clone() + &call.text)).site = call.site;
             }
             scheduler.note(if fate.is_kept() { Kind::Kept } else { Kind::Lost }, call.site, 0, part + &call.text);
             scheduler.me().origin.stack = stack;
@@ -85,7 +85,7 @@ impl Crash {
             });
         }
         if unsynced.is_empty() {
-            note("nothing is lost: this crash needs no power cut, and killing the process is enough".to_owned());
+            scheduler.note(Kind::Intact, Site::default(), 0, String::new());
         }
     }
 }

@@ -8,7 +8,7 @@ pub(crate) mod obstacles;
 pub(crate) mod traffic;
 
 use crate::{
-    scenario::{BEGINS, Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
+    scenario::{Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
     scheduler::{Scheduler, Wait},
     wire::{Effect, Fact, Kind, Reply, Settings, Site, Switch},
 };
@@ -192,8 +192,7 @@ impl Race {
         callers[caller].waits = Default::default();
         (callers[caller].running, calls[slot].status, calls[slot].began) = (Some(slot), Status::Pending, *rank);
         if *stage == Stage::Racing {
-            let text = format!("{BEGINS}{}", calls[slot].name.0);
-            scheduler.note(Kind::Note, Site::default(), 0, text);
+            scheduler.note(Kind::Begins, Site::default(), 0, calls[slot].name.0.clone());
         }
         Some(self.slot(slot).1)
     }

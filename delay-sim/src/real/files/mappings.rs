@@ -89,9 +89,7 @@ impl Files {
     /// Records what has been stored to mapped files since the last look at them.
     pub(crate) fn record_stores(&mut self, scheduler: &Scheduler) {
         for (file, mapped, newest) in self.newest_images(scheduler) {
-            let Call { host, site, stack, text, target } = &mapped.call;
-            let call = Call { host: *host, site: *site, stack: *stack, text: text.clone(), target: target.clone() };
-            self.disk.change_contents(call, file, &mapped.copy, &newest);
+            self.disk.change_contents(mapped.call.clone(), file, &mapped.copy, &newest);
             self.mappings.files.insert(file, MappedFile { call: mapped.call, copy: newest });
         }
     }

@@ -24,7 +24,7 @@ use crate::{
     },
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Act, Draw, Fact, Fault, Rule, Settings},
+    wire::{Act, Activity, Draw, Fact, Fault, Rule, Settings},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
@@ -46,6 +46,20 @@ const WHOLE: Range<u64> = 0..u64::MAX;
 
 /// A directory's descriptor, and a path from that directory.
 pub(crate) type At = (i32, *const c_char);
+
+/// How a report words a change of a file: as a noun that the name of the file follows, and as a verb.
+#[derive(Clone, Copy)]
+pub(crate) struct Wording<'a> {
+    pub(crate) noun: &'a str,
+    pub(crate) verb: &'a str,
+}
+
+impl Wording<'_> {
+    pub(crate) const CREATION: Self = Self { noun: "creation", verb: "creates" };
+    pub(crate) const REMOVAL: Self = Self { noun: "removal", verb: "removes" };
+    pub(crate) const RENAME: Self = Self { noun: "rename", verb: "renames" };
+    const TRUNCATION: Self = Self { noun: "truncation", verb: "truncates" };
+}
 
 /// The real files of an execution, and what a crash would do to them.
 pub(crate) struct Files {
@@ -92,7 +106,7 @@ fn shown(path: &Path) -> String {
 fn present_call(scheduler: &Scheduler, describe: impl FnOnce() -> [String; 2]) -> Call {
     let [text, target] = if scheduler.limits.is_narrated { describe() } else { Default::default() };
     let stack = scheduler.processes[scheduler.current].origin.stack;
-    Call { host: scheduler.disk_host(), site: scheduler.user_site(frames::site()), stack, text, target }
+    Call { host: scheduler.disk_host(), site: scheduler.user_site(frames::site()), stack, text, target, activity: None }
 }
 
 /// The program is about to change `name`. The measurement of an incident notes if other executions could see that.
@@ -107,6 +121,20 @@ unsafe fn note_shared_file(scheduler: &mut Scheduler, name: At) {
     if path != Path::new("/dev/null") && !env::temp_dir().canonicalize().is_ok_and(|own| path.starts_with(own)) {
         scheduler.facts.learn(Fact::SharesFiles, "");
     }
+}
+
+/// Adds a `call` that changes the disk to the timeline, if there is one.
+fn narrate_change<'s>(
+    scheduler: &'s mut Scheduler,
+    call: &mut Call,
+    act: Act,
+    text: impl FnOnce() -> String,
+) -> Option<&'s mut Activity> {
+    let timeline = scheduler.timeline()?;
+    call.activity = Some(timeline.activities.len());
+    let activity = timeline.add(act, (call.host, call.host), &text());
+    activity.site = call.site;
+    Some(activity)
 }
 
 /// Adds the sync of one file, or of all, to the timeline of a node.
@@ -148,27 +176,27 @@ impl Files {
         result.map_err(|error| self.obstruct(scheduler, format!("the files of a node cannot be read: {error}"))).ok()
     }
 
-    /// Makes a `call` that may change these `bytes` of the file at `path`, and its length. `action` begins the call's description.
-    pub(crate) fn change_contents<T>(
+    /// Makes a `call` that may change these `bytes` of the file at `path`, and its length.
+    pub(crate) fn change_contents(
         &mut self,
         scheduler: &mut Scheduler,
         path: &Path,
         bytes: Range<u64>,
-        action: impl FnOnce(&T) -> String,
-        call: impl FnOnce() -> T,
-    ) -> T {
+        wording: Wording<'_>,
+        call: impl FnOnce() -> i32,
+    ) -> i32 {
         let metadata = self.records(scheduler).then(|| path.metadata().ok()).flatten();
         let Some(metadata) = metadata.filter(fs::Metadata::is_file) else { return call() };
-        self.change_file(scheduler, (path, (metadata.dev(), metadata.ino())), bytes, action, call)
+        self.change_file(scheduler, (path, (metadata.dev(), metadata.ino())), bytes, Some(wording), call)
     }
 
-    /// The same for a regular `file` whose changes are recorded, and to which `path` leads.
+    /// The same for a regular `file` whose changes are recorded, and to which `path` leads. A write has no `wording`.
     pub(crate) fn change_file<T>(
         &mut self,
         scheduler: &mut Scheduler,
         (path, file): (&Path, Inode),
         bytes: Range<u64>,
-        action: impl FnOnce(&T) -> String,
+        wording: Option<Wording<'_>>,
         call: impl FnOnce() -> T,
     ) -> T {
         self.record_stores(scheduler);
@@ -177,19 +205,18 @@ impl Files {
         let (result, errno) = (call(), errno());
         let images = before.and_then(|(file, before)| Ok((file, before, self.inodes.image(file, bytes.clone())?)));
         if let Some((file, before, after)) = self.or_obstruct(scheduler, images) {
-            let call = present_call(scheduler, || {
-                [format!("{} {}", action(&result), shown(path)), format!("the file {}", shown(path))]
+            let (start, length) = (bytes.start, bytes.end.min(after.length).saturating_sub(bytes.start) as usize);
+            let mut call = present_call(scheduler, || {
+                let write =
+                    || format!("write of {length} byte{} at offset {start} to", if length == 1 { "" } else { "s" });
+                let noun = wording.map_or_else(write, |wording| format!("{} of", wording.noun));
+                [format!("the {noun} {}", shown(path)), format!("the file {}", shown(path))]
             });
-            if let Some(timeline) = scheduler.timeline() {
-                let change = timeline.add(Act::Change, (call.host, call.host), &call.text);
-                // A range without an end is that of a truncation.
-                let length = if bytes.end == WHOLE.end {
-                    0
-                } else {
-                    bytes.end.min(after.length).saturating_sub(bytes.start) as usize
-                };
+            if let Some(Wording { verb, .. }) = wording {
+                narrate_change(scheduler, &mut call, Act::Change, || format!("{verb} {}", shown(path)));
+            } else if let Some(write) = narrate_change(scheduler, &mut call, Act::Write, || shown(path)) {
                 let written: Vec<u8> = bytes.take(length.min(BYTES_KEPT)).map(|at| after.byte(at)).collect();
-                (change.length, change.bytes) = (length, Text::of_bytes(&written));
+                (write.source, write.length, write.bytes) = (start as usize, length, Text::of_bytes(&written));
             }
             self.mappings.update(file, &before, &after);
             self.disk.change_contents(call, file, &before, &after);
@@ -198,7 +225,7 @@ impl Files {
         result
     }
 
-    /// Makes a `call` that may change what the `names` refer to. `action` is a noun, such as "rename".
+    /// Makes a `call` that may change what the `names` refer to.
     ///
     /// # Safety
     /// The path of each name is null or a C string.
@@ -206,7 +233,7 @@ impl Files {
         &mut self,
         scheduler: &mut Scheduler,
         names: &[At],
-        action: &str,
+        wording: Wording<'_>,
         call: impl FnOnce() -> i32,
     ) -> i32 {
         for name in names {
@@ -234,19 +261,20 @@ impl Files {
         };
         let edits = before.and_then(|before| before.into_iter().map(edit).collect());
         if let Some(edits) = self.or_obstruct(scheduler, edits) {
-            let call = present_call(scheduler, || {
-                let moves = paths.iter().any(|path| path.parent() != paths[0].parent());
-                let name = |path: &Path| match path.parent().filter(|_| moves) {
-                    Some(directory) => format!("{} in {}", shown(path), shown(directory)),
-                    None => shown(path),
-                };
-                let names: Vec<String> = paths.iter().map(|path| name(path)).collect();
+            let name = |path: &PathBuf| match path.parent() {
+                Some(directory) if paths.iter().any(|it| it.parent() != Some(directory)) => {
+                    format!("{} in {}", shown(path), shown(directory))
+                }
+                _ => shown(path),
+            };
+            let names = || paths.iter().map(name).collect::<Vec<_>>().join(" to ");
+            let mut call = present_call(scheduler, || {
                 [
-                    format!("the {action} of {}", names.join(" to ")),
-                    format!("the directory of {}", names[names.len() - 1]),
+                    format!("the {} of {}", wording.noun, names()),
+                    format!("the directory of {}", name(&paths[paths.len() - 1])),
                 ]
             });
-            scheduler.narrate_act(Act::Change, host, call.site, || call.text.clone());
+            narrate_change(scheduler, &mut call, Act::Change, || format!("{} {}", wording.verb, names()));
             self.disk.change_names(call, edits);
         }
         if host == 0 {
@@ -298,9 +326,9 @@ impl Files {
             return fail(errno);
         }
         let fd = match flags & libc::O_TRUNC {
-            _ if is_new => self.change_names(scheduler, &[name], "creation", call),
+            _ if is_new => self.change_names(scheduler, &[name], Wording::CREATION, call),
             0 => call(),
-            _ => self.change_contents(scheduler, &path, WHOLE, |_| "the truncation of".to_owned(), call),
+            _ => self.change_contents(scheduler, &path, WHOLE, Wording::TRUNCATION, call),
         };
         if fd >= 0 {
             self.owns_file(scheduler, fd);

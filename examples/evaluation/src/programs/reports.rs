@@ -19,7 +19,7 @@ fn report<F: Future<Output = ()>>(
     mechanism: &[&str],
 ) -> Result<String, String> {
     let failure = checker.budget(Duration::from_hours(1)).check(body).failure.expect("the bug is found");
-    let text = failure::report_within(80, &failure, "found", Some("cargo delay replay TRACE"));
+    let text = failure::report_within(80, &failure, "found", Some("cargo delay replay TRACE")).to_string();
     if text.lines().count() >= 60 || failure.trace.schedule.len() > 5 {
         return Err(format!("this is too long:\n{text}"));
     }
@@ -56,7 +56,7 @@ fn the_leader_takes_an_answer_from_before_the_wipe() {
     let others = Part::STRATEGIES
         .into_iter()
         .map(|(part, _)| part)
-        .filter(|part| !matches!(part, Part::Baseline | Part::Guided));
+        .filter(|part| !matches!(part, Part::Baseline | Part::Incidents));
     let checker = ORDERED.parts(others.fold(Parts::ALL, Parts::without));
     // The length of the report depends on the step at which the sample delivers the answer.
     let with_seed = |seed| report(checker.seed(seed), raftrs_stale_ack_after_rejoin::scripted, &mechanism);

@@ -27,7 +27,7 @@ const TESTKIT: [&str; 2] = ["delay_testkit::", "delay_tokio::"];
 /// The crates whose combinators only pass a poll on to the crate that the user means.
 const ADAPTERS: [&str; 3] = ["futures_util", "futures_lite", "tokio_stream"];
 /// Ends the name of an executor's function, which also only passes polls on.
-pub(super) const BLOCK_ON: &str = "::block_on";
+const BLOCK_ON: &str = "::block_on";
 
 /// What the user's code calls. A later variant says more about a failure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,6 +49,8 @@ pub(super) struct Call {
     pub(super) callee: Callee,
     /// Such as `Mutex::lock` or `sqlx_core::Pool::begin`.
     pub(super) name: String,
+    /// The symbol of the called function, from which `name` is made. It is empty if that function is not known.
+    symbol: String,
     pub(super) is_drop: bool,
     /// The frames that drop a value of the program, innermost first.
     pub(super) drops: Vec<Rc<Frame>>,
@@ -163,6 +165,8 @@ impl Call {
         let is_runtime = |frame: &&Frame| own.is_empty() && !matches!(frame.code, Code::Crate | Code::Drop);
         let called = || below.iter().rev().copied().skip_while(is_runtime).filter(|frame| !is_timeout(frame));
         let is_manager = manager.is_some();
+        let symbol =
+            called().find(|frame| describe(frame).is_some()).map(|frame| frame.symbol.clone()).unwrap_or_default();
         let (callee, name) =
             manager.or_else(|| called().find_map(describe)).unwrap_or((Callee::Resource, String::new()));
         let (mut library, inner, outermost) = split_at_library(&frames[..below.len()]);
@@ -214,7 +218,20 @@ impl Call {
             own,
             callee,
             name,
+            symbol,
         }
+    }
+
+    /// The name of the called method or function, without its type.
+    pub(super) fn method(&self) -> &str {
+        self.symbol.rsplit("::").find(|part| !part.starts_with(['{', '<'])).unwrap_or_default()
+    }
+
+    /// Whether the call is on a type whose name contains `owner`, or drops such a value.
+    pub(super) fn is_of(&self, owner: &str) -> bool {
+        let function = dropped_by(&self.symbol)
+            .map_or_else(|| short_name(&self.symbol), |it| it.trim_start_matches('<').to_owned());
+        function.split('<').next().is_some_and(|path| path.contains(owner))
     }
 
     /// Whether this call shows that `earlier` has returned. The futures of a `join!` are all polled at the place of that macro.

@@ -5,19 +5,18 @@ use super::{
     page::Page,
     places::{Within, first_line, place},
 };
+use delay_formats::report::Row;
 use delay_sim::wire::{Disruption, Event, Kind};
 use std::collections::{HashMap, HashSet};
 
 /// Each further row of one kind ranks this far behind the one before.
 const ROW_RANKS: usize = 3;
 
-/// Begins the remark on a crash that has kept all changes.
-const NO_LOSS: &str = "nothing is lost";
-
 impl Story<'_> {
     pub(super) fn push_disk(&self, page: &mut Page) {
         let events = self.execution.events.iter();
-        let events: Vec<&Event> = events.filter(|it| matches!(it.kind, Kind::Lost | Kind::Kept | Kind::Disk)).collect();
+        let events: Vec<&Event> =
+            events.filter(|it| matches!(it.kind, Kind::Lost | Kind::Kept | Kind::Disk | Kind::Intact)).collect();
         let states: Vec<_> = events.chunk_by(|a, b| a.step == b.step).collect();
         let has_power_cut = self.injections().iter().any(|it| it.disruption == Disruption::PowerCut);
         for (later_states, state) in (0..states.len()).rev().zip(&states) {
@@ -41,11 +40,15 @@ impl Story<'_> {
                 let (call, rank) = (self.calls.of(event), first_rank + nth * ROW_RANKS);
                 let within = Within::of(event, &call);
                 let at = place(&self.names, first_line(&call.own), within.as_slice()).map(|it| format!(", at {it}"));
-                // The failure may need the silence of a power cut, whatever the disk has kept.
-                let text = if has_power_cut && event.text.starts_with(NO_LOSS) { NO_LOSS } else { &event.text };
+                let text = match event.kind {
+                    // The failure may need the silence of a power cut, whatever the disk has kept.
+                    Kind::Intact if has_power_cut => "nothing is lost",
+                    Kind::Intact => "nothing is lost: this crash needs no power cut, and killing the process is enough",
+                    _ => &event.text,
+                };
                 page.push(&format!("  {fate}{text}{}", at.unwrap_or_default()), rank);
                 if let Some(within) = within.filter(|_| stacks.insert(event.stack)) {
-                    page.push_callers(6, within.frames(), &[], rank);
+                    page.push_callers(|text| Row::Verbatim(format!("   {text}")), within.frames(), &[], rank);
                 }
             }
         }

@@ -61,7 +61,8 @@ pub(super) fn find_clients<'a>(
         let is_of_client = line.frames.first().is_some_and(|frame| functions.contains(&frame.symbol));
         // The locks and atomics of a channel look like the user's own if the channel's methods are always inlined.
         let is_inlined = line.frames.first().is_some_and(|frame| frame.inlined_line.is_some());
-        let is_on_channel = is_inlined || line.call.callee != Callee::Lock && !line.text.starts_with("Atomic");
+        let is_on_channel =
+            is_inlined || line.call.callee != Callee::Lock && !line.call.is_of("Atomic") && !line.call.name.is_empty();
         if is_on_channel && (workers.contains(line.task) || is_of_client) {
             (line.weight, line.races) = (Weight::Hidden, false);
         }

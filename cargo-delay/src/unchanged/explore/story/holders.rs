@@ -36,7 +36,7 @@ fn guards<'l, 'a>(lines: &'l [Line<'a>]) -> Vec<Guard<'l, 'a>> {
         let is_own = |guard: &Guard<'_, '_>| guard.line.event.task == line.event.task;
         let has_lock = |guard: &Guard<'_, '_>| guard.line.lock == line.lock;
         // Whether a `try_lock` succeeds is not known.
-        let uses_lock = line.lock.is_some() && !line.is_resumed && !line.text.contains("::try_");
+        let uses_lock = line.lock.is_some() && !line.is_resumed && !line.call.method().starts_with("try_");
         if line.drops_future {
             // A dropped future gives up its attempt, and releases its guards.
             let is_dropped = |symbol: &String| line.frames.iter().any(|dropped| dropped.symbol == *symbol);
@@ -68,14 +68,14 @@ pub(super) fn rows(waiter: Waiter<'_>, lines: &[Line<'_>], all: &[Waiter<'_>]) -
     for other @ (task, call) in all.iter().copied() {
         if let Some(pending) = attempt(other, lines) {
             guards.retain(|guard| !ptr::eq(guard.line, pending));
-        } else if call.name.starts_with("Condvar::")
+        } else if call.is_of("Condvar")
             && let Some(last) = guards.iter().rposition(|it| it.line.event.task == task)
         {
             guards.remove(last);
         }
     }
     guards.retain(|guard| guard.line.lock == wanted.lock);
-    let most = if waiter.1.name.contains("Mutex") { 1 } else { HOLDERS_MAX };
+    let most = if waiter.1.is_of("Mutex") { 1 } else { HOLDERS_MAX };
     let row =
         |guard: &Guard<'_, '_>| format!("{} took that lock at {}", guard.line.event.task, guard.places.join(" or "));
     guards[guards.len().saturating_sub(most)..].iter().map(row).collect()

@@ -14,7 +14,10 @@ use crate::unchanged::{
     explore::names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
-use delay_formats::{numbers::count, trace::action::Action};
+use delay_formats::{
+    event::{Action, Verb},
+    numbers::count,
+};
 use delay_sim::wire::{Act, Event, FILES, Fact, Kind};
 use std::{collections::HashMap, rc::Rc};
 
@@ -48,6 +51,7 @@ pub(super) struct Line<'a> {
     pub(super) task: &'a str,
     pub(super) call: Rc<Call>,
     pub(super) weight: Weight,
+    /// The name of the called function, a statement, or a sentence without its subject. For a spawn, the name of the child.
     pub(super) text: String,
     /// The lines of the user's code, innermost first.
     pub(super) frames: Vec<Rc<Frame>>,
@@ -155,7 +159,8 @@ impl<'a> Reader<'a, '_> {
             | Kind::Exits
             | Kind::Lost
             | Kind::Kept
-            | Kind::Disk => {}
+            | Kind::Disk
+            | Kind::Intact => {}
             Kind::Selects => {
                 self.push(event, call, Weight::Hidden, &format!("polls branch {} of select! first", event.address + 1));
             }
@@ -171,8 +176,10 @@ impl<'a> Reader<'a, '_> {
                 self.push(event, call, Weight::Cause, &format!("closes connection {}", event.exchange.connection));
             }
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
-            Kind::Request | Kind::Unanswered => self.push(event, call, Weight::Direct, &event.text),
-            Kind::Note => self.read_note(event, call),
+            Kind::Request | Kind::Unanswered | Kind::Note | Kind::Begins => {
+                self.push(event, call, Weight::Direct, &event.text)
+            }
+            Kind::Spawns => self.read_spawn(event, call),
             Kind::Read | Kind::Count | Kind::Write => self.read_operation(event, &call),
         }
     }
@@ -204,14 +211,11 @@ impl<'a> Reader<'a, '_> {
         self.is_line_open = false;
     }
 
-    fn read_note(&mut self, event: &'a Event, call: Rc<Call>) {
-        let Action::Spawns(child) = Action::of(&event.text) else {
-            return self.push(event, call, Weight::Direct, &event.text);
-        };
-        self.tasks.entry(child).or_default().near =
+    fn read_spawn(&mut self, event: &'a Event, call: Rc<Call>) {
+        self.tasks.entry(&event.text).or_default().near =
             call.own.first().or(self.tasks[&*event.task].near.as_ref()).cloned();
         let weight = if call.own.is_empty() || call.is_testkit { Weight::Hidden } else { Weight::Context };
-        // The note says more than the name of the function that spawns.
+        // The name of the child says more than the name of the function that spawns.
         self.lines.pop_if(|last| self.is_line_open && last.call.is_same(&call) && last.call.callee == Callee::Runtime);
         self.push(event, call, weight, &event.text);
     }
@@ -302,7 +306,7 @@ fn merge_neighbours(mut lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
         }
         // Of several guards that a task has of one `RwLock`, it is not known which one it drops.
         let held = guards.entry((&line.event.task, line.lock)).or_default();
-        let is_ambiguous = line.call.is_drop && line.call.name.contains("ReadGuard") && *held > 1;
+        let is_ambiguous = line.call.is_drop && line.call.is_of("ReadGuard") && *held > 1;
         if line.lock.is_some() && !line.is_resumed {
             *held = if line.call.is_drop { held.saturating_sub(1) } else { *held + 1 };
         }
@@ -337,6 +341,15 @@ fn show_last_file_call(lines: &mut [Line<'_>], calls: &Calls<'_>) -> Option<()> 
 }
 
 impl Line<'_> {
+    /// What the line says, without remarks.
+    pub(super) fn action(&self) -> Action {
+        match self.event.kind {
+            Kind::Spawns => Verb::Spawns.on(&self.text),
+            Kind::Begins => Verb::Begins.with(&self.text),
+            _ => Verb::Other.with(&self.text),
+        }
+    }
+
     /// Adds the places that are new. If there are too many, the first and the latest stay.
     fn add_within(&mut self, places: impl IntoIterator<Item = Within>) {
         for place in places {
@@ -352,8 +365,8 @@ impl Line<'_> {
     fn is_finished_by(&self, next: &Self) -> bool {
         let source_line = |line: &Self| line.frames.first().map(|frame| frame.line.clone());
         let is_spawn =
-            self.event.kind == Kind::Note && next.call.callee == Callee::Runtime && self.call.is_same(&next.call);
-        let is_awaited = next.text.ends_with("::poll") && next.call.callee == self.call.callee;
+            self.event.kind == Kind::Spawns && next.call.callee == Callee::Runtime && self.call.is_same(&next.call);
+        let is_awaited = next.call.method() == "poll" && next.call.callee == self.call.callee;
         let is_repetition = self.text == next.text && self.lock.is_none_or(|lock| next.lock == Some(lock));
         let is_tail = self.event.kind.is_operation()
             && !self.drops_future

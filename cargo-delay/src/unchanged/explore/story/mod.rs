@@ -23,10 +23,10 @@ pub(super) mod why;
 use super::names::Names;
 use calls::Calls;
 use delay_driver::execution::{Execution, Failure};
-use delay_formats::numbers::count;
+use delay_formats::{numbers::count, wording::shown};
 use delay_sim::wire::{Effect, Event, Fact, Kind, MAIN, Taken};
 use lines::{Line, Weight};
-pub(super) use outcome::calls_in_title;
+use page::Part;
 use std::{collections::HashMap, rc::Rc};
 
 /// Begins a line of the violation, so that a trace holds it. The values may be secrets, and are not told.
@@ -40,7 +40,7 @@ pub(super) struct Story<'a> {
     calls: Calls<'a>,
     /// The panic that the title names.
     first_panic: Option<&'a Event>,
-    violation: Vec<String>,
+    violation: Vec<Part>,
     /// The same for a trace, which holds no values that may have come from a server.
     pub(super) saved_violation: Vec<String>,
     /// The test has a server, so its messages may hold passwords or the server's data.
@@ -102,13 +102,13 @@ impl<'a> Story<'a> {
         };
         story.violation = story.violation(last);
         if let Some(cause) = cause {
-            story.violation[0].insert_str(0, "then: ");
+            story.violation[0].text.insert_str(0, "then: ");
             story.violation.splice(..0, story.panic_lines(cause));
         }
         story.saved_violation = story.violation_without_values();
         story.explain_abort(usual);
         if let Some(names) = execution.facts.get(&Fact::ReadsVariables).filter(|_| execution.failure().is_some()) {
-            story.violation.push(format!("{NEEDS_VARIABLES}{names}"));
+            story.violation.push(format!("{NEEDS_VARIABLES}{names}").into());
             story.saved_violation.push(format!("{NEEDS_VARIABLES}{names}"));
         }
         story
@@ -150,20 +150,19 @@ impl<'a> Story<'a> {
     }
 
     pub(super) fn title(&self) -> String {
-        self.violation.first().map_or("it passes", String::as_str).to_owned()
+        shown(self.violation.first().map_or("it passes", |first| &first.text).to_owned())
     }
 
     /// Leaves the messages of panics out of the title and the trace.
     pub(super) fn hide_messages(&mut self) {
         self.may_hold_secrets = true;
         self.saved_violation = self.violation_without_values();
-        self.violation.clone_from(&self.saved_violation);
+        self.violation = self.saved_violation.iter().cloned().map(Part::from).collect();
     }
 
     /// The title, and the place of its panic if it is one.
     pub(super) fn title_with_place(&self) -> String {
-        let place = self.violation.iter().find_map(|line| line.strip_prefix("  at "));
-        place.map_or_else(|| self.title(), |place| format!("{}, at {place}", self.title()))
+        self.first_panic.map_or_else(|| self.title(), |panic| format!("{}, at {}", self.title(), self.panic(panic).0))
     }
 }
 

@@ -9,9 +9,12 @@ use super::{
     timeline::DIAGRAM_COLUMNS,
     why::Why,
 };
-use delay_formats::trace::{
-    Trace,
-    notes::{Connection, Mark, Note, Notes, Passing},
+use delay_formats::{
+    event::{Connection, Event, Mark, Verb},
+    trace::{
+        Trace,
+        notes::{Notes, Passing},
+    },
 };
 use delay_sim::wire::{Effect, Fact, Kind};
 
@@ -36,7 +39,7 @@ impl Story<'_> {
         if self.execution.has(Fact::NamesHandlers) { handlers::with_function(text, line) } else { text.to_owned() }
     }
 
-    pub(super) fn note(&self, line: &Line<'_>) -> Note {
+    pub(super) fn note(&self, line: &Line<'_>) -> Event {
         let Line { event, lock, is_resumed, .. } = line;
         let remarks = if is_request(line) || event.kind == Kind::Deviation && event.exchange.connection > 0 {
             requests::remarks(line, &self.keys)
@@ -46,17 +49,18 @@ impl Story<'_> {
             let flags = [is_resumed.then_some("resumed"), line.unlocks.then_some("released")];
             lock.into_iter().chain(flags.into_iter().flatten().map(str::to_owned)).collect()
         };
-        let text = match event.kind {
-            Kind::Panic => format!("panics: {}", self.panic(event).1.lines().next().unwrap_or_default()),
-            _ if remarks.is_empty() => self.placed(&line.text, line),
-            _ => format!("{} ({})", self.placed(&line.text, line), remarks.join(", ")),
+        let action = match event.kind {
+            Kind::Panic => Verb::Panics.with(self.panic(event).1.lines().next().unwrap_or_default()),
+            Kind::Spawns | Kind::Begins => line.action(),
+            _ if remarks.is_empty() => Verb::Other.with(self.placed(&line.text, line)),
+            _ => Verb::Other.with(format!("{} ({})", self.placed(&line.text, line), remarks.join(", "))),
         };
         let process = if event.kind == Kind::HangsUp { &event.exchange.server } else { line.task }.to_owned();
-        Note { step: event.step.into(), process, text, place: self.place(line), ..Note::default() }
+        Event { step: event.step.into(), process, action, place: self.place(line), ..Event::default() }
     }
 
     /// All visible lines, and the timeline.
-    pub(crate) fn notes(&self) -> Vec<Note> {
+    pub(crate) fn notes(&self) -> Vec<Event> {
         let mut notes: Vec<_> =
             self.lines.iter().filter(|line| line.weight > Weight::Hidden).map(|line| self.note(line)).collect();
         if !self.execution.timeline.is_empty() {
@@ -67,13 +71,16 @@ impl Story<'_> {
     }
 
     /// The events of a trace. They hold no bytes that were sent or written, and no names of files, which can differ in each run.
-    pub(crate) fn trace_notes(&self) -> Vec<Note> {
+    pub(crate) fn trace_notes(&self) -> Vec<Event> {
         if !self.is_about_faults() {
             return self.saved_notes(&[]);
         }
-        let without_names =
-            |note: Note| Note { text: note.text.split('`').step_by(2).collect::<Vec<_>>().join("a file"), ..note };
-        self.timeline_notes(None).into_iter().map(without_names).collect()
+        let mut events = self.timeline_notes(None);
+        for value in events.iter_mut().map(|event| &mut event.action.value) {
+            // The simulator puts the names of files between backticks.
+            *value = value.split('`').step_by(2).collect::<Vec<_>>().join("a file");
+        }
+        events
     }
 
     /// The index and the rank of each line that can be shown. The `differences` come first, even if they are hidden otherwise.
@@ -83,13 +90,13 @@ impl Story<'_> {
     }
 
     /// The lines that say the most, without any message that may hold secrets.
-    fn saved_notes(&self, differences: &[usize]) -> Vec<Note> {
+    fn saved_notes(&self, differences: &[usize]) -> Vec<Event> {
         let note = |(at, _): (usize, usize)| {
             let (line, mut note) = (&self.lines[at], self.note(&self.lines[at]));
             let (event, exchange) = (line.event, &line.event.exchange);
             let is_fault = self.execution.taken.iter().any(|it| (it.step, it.effect) == (event.step, Effect::Fault));
             match event.kind {
-                Kind::Panic if self.may_hold_secrets => "panics".clone_into(&mut note.text),
+                Kind::Panic if self.may_hold_secrets => note.action = Verb::PanicsSilently.into(),
                 Kind::Deviation => note.mark = Some(if is_fault { Mark::Fault } else { Mark::Delay }),
                 _ if exchange.connection > 0 => {
                     note.connection = Some(Connection { number: exchange.connection, server: exchange.server.clone() });
@@ -100,7 +107,7 @@ impl Story<'_> {
             let places = first_line(&line.frames).into_iter().chain(line.within.iter().map(|it| it.line().to_owned()));
             let source: Vec<_> =
                 places.filter_map(|place| Some(format!("{place}: {}", self.names.source(&place)?))).collect();
-            Note { source: (!source.is_empty()).then(|| source.join("\n")), ..note }
+            Event { source: (!source.is_empty()).then(|| source.join("\n")), ..note }
         };
         self.ranked(differences).into_iter().filter(|(_, rank)| *rank < SAVED_MAX).map(note).collect()
     }
@@ -122,10 +129,11 @@ impl Story<'_> {
             }
         };
         Notes {
-            violation: header.fit(HEADER_ROWS_MAX),
+            head: header.fit(HEADER_ROWS_MAX),
             events: events(self, passing.map_or(&[], |(_, why)| &why.failing)),
             deviations: Some(self.departures()),
-            passing: passing.map(|(story, why)| Passing { why: why.rows.clone(), events: events(story, &why.passing) }),
+            passing: passing
+                .map(|(story, why)| Passing { why: why.rows.clone().into(), events: events(story, &why.passing) }),
             ..Notes::bare(trace)
         }
     }

@@ -33,7 +33,7 @@ pub(super) fn is_idle(mismatch: &Mismatch, calls: &[Call], process: &str) -> boo
     caller.is_some_and(|caller| pending.all(|((other, _), _)| other != caller))
 }
 
-/// Names the racing calls. It holds no result, so a trace can have it.
+/// Names the racing calls. It holds no result, so a trace can have it. `saved_incident.rs` reads these words.
 pub(super) fn title(Mismatch { scenario, rows, .. }: &Mismatch) -> String {
     let names: Vec<&str> = rows[scenario.racing_slots()].iter().map(|row| row.name.as_str()).collect();
     match names.split_last() {
@@ -42,12 +42,6 @@ pub(super) fn title(Mismatch { scenario, rows, .. }: &Mismatch) -> String {
         }
         _ => format!("{} has happened neither wholly nor not at all", names.concat()),
     }
-}
-
-/// Undoes [`title`] for several calls. A name with a comma comes back in parts.
-pub(crate) fn calls_in_title(title: &str) -> Vec<&str> {
-    let names = title.strip_prefix("no serial order of ").and_then(|rest| rest.strip_suffix(" gives this outcome"));
-    names.into_iter().flat_map(|names| names.split(" and ")).flat_map(|names| names.split(", ")).collect()
 }
 
 /// The part of `text` in `range`, with dots for what is left out. The middle of a long part is left out too.

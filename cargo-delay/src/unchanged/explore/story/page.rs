@@ -2,7 +2,10 @@
 
 use super::places::functions;
 use crate::unchanged::explore::names::Frame;
-use delay_formats::numbers::count;
+use delay_formats::{
+    numbers::count,
+    report::{Report, Row},
+};
 use std::rc::Rc;
 
 /// A row with a lower rank is shown even if the report does not fit.
@@ -17,10 +20,23 @@ const CALLER_RANKS: usize = 4;
 /// A line is shown with at most this many callers in a dependency, and as many in the user's code.
 const CALLERS_MAX: usize = 4;
 
+/// One line of a violation.
+pub(super) struct Part {
+    pub(super) text: String,
+    /// A report leaves out the lines of the highest ranks first. Only the later lines of a message have a rank above 0.
+    pub(super) rank: usize,
+}
+
+impl From<String> for Part {
+    fn from(text: String) -> Self {
+        Self { text, rank: 0 }
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Page {
-    /// The text and the rank of each row. The lines of the schedule have the ranks 0, 1, 2 and so on, and set the scale.
-    rows: Vec<(String, usize)>,
+    /// Each row with its rank. The lines of the schedule have the ranks 0, 1, 2 and so on, and set the scale.
+    rows: Vec<(Row, usize)>,
     /// The index at which the page says how many rows are left out.
     summary: usize,
     /// How many rows do not count towards the limit.
@@ -30,7 +46,11 @@ pub(crate) struct Page {
 impl Page {
     /// Adds a row for each line of `text`.
     pub(super) fn push(&mut self, text: &str, rank: usize) {
-        self.rows.extend(text.split('\n').map(|row| (row.trim_end().to_owned(), rank)));
+        self.rows.extend(text.split('\n').map(|row| (Row::verbatim(row), rank)));
+    }
+
+    pub(super) fn push_row(&mut self, row: Row, rank: usize) {
+        self.rows.push((row, rank));
     }
 
     /// Adds an empty row and `text`, which is never left out.
@@ -38,18 +58,24 @@ impl Page {
         self.push(&format!("\n{text}"), 0);
     }
 
-    /// Adds `text` without taking room from any other row.
-    pub(super) fn push_extra(&mut self, text: &str) {
-        self.extra += text.split('\n').count();
-        self.push(text, 0);
+    /// Adds `rows` without taking room from any other row.
+    pub(super) fn push_extra(&mut self, rows: Vec<Row>) {
+        self.extra += rows.len();
+        self.rows.extend(rows.into_iter().map(|row| (row, 0)));
     }
 
     /// Adds the calls that have led to a row of this `rank`, in a `library` and in the user's `own` code. The row itself
-    /// shows the first frame of each.
-    pub(super) fn push_callers(&mut self, indent: usize, library: &[Rc<Frame>], own: &[Rc<Frame>], rank: usize) {
+    /// shows the first frame of each. `row` makes the row of a caller.
+    pub(super) fn push_callers(
+        &mut self,
+        row: fn(String) -> Row,
+        library: &[Rc<Frame>],
+        own: &[Rc<Frame>],
+        rank: usize,
+    ) {
         for calls in [library, own].map(functions) {
             for (call, depth) in calls.iter().skip(1).zip(1..=CALLERS_MAX) {
-                self.push(&format!("{:indent$}from {call}", ""), rank + depth * CALLER_RANKS);
+                self.push_row(row(format!("   from {call}")), rank + depth * CALLER_RANKS);
             }
         }
     }
@@ -59,16 +85,17 @@ impl Page {
     }
 
     /// The rows that fit into this many.
-    pub(crate) fn fit(self, most: usize) -> Vec<String> {
+    pub(crate) fn fit(self, most: usize) -> Report {
         let Self { mut rows, summary, extra } = self;
         let most = most + extra;
         let mut ranks: Vec<usize> = rows.iter().map(|(_, rank)| *rank).collect();
         ranks.sort_unstable();
         let limit = if rows.len() > most { ranks[most - 1].clamp(RANKS_KEPT, NEVER_SHOWN) } else { NEVER_SHOWN };
         if let left_out @ 1.. = ranks.iter().filter(|rank| **rank >= limit).count() {
-            rows.insert(summary, (format!("({} left out)", count(left_out as u64, "line")), 0));
+            rows.insert(summary, (Row::Verbatim(format!("({} left out)", count(left_out as u64, "line"))), 0));
         }
-        rows.into_iter().filter(|(_, rank)| *rank < limit).map(|(text, _)| text).skip_while(String::is_empty).collect()
+        let shown = rows.into_iter().filter(|(_, rank)| *rank < limit).map(|(row, _)| row);
+        shown.skip_while(|row| *row == Row::BLANK).collect::<Vec<_>>().into()
     }
 }
 
@@ -82,7 +109,7 @@ mod tests {
             page.push(&rank.to_string(), *rank);
         }
         page.push_summary();
-        page.fit(most)
+        page.fit(most).texts()
     }
 
     #[test]

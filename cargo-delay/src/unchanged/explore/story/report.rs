@@ -1,4 +1,4 @@
-//! Lays a story out as the rows of a report.
+//! Chooses the rows of the report of a story.
 
 use super::{
     Story,
@@ -7,18 +7,16 @@ use super::{
     requests::is_request,
     why::Why,
 };
-use delay_formats::{numbers::count, trace::notes::Note};
+use delay_formats::{
+    event::{Event, Mark},
+    numbers::count,
+    report::Row,
+};
 use delay_sim::wire::{Effect, Kind, Schedule};
 use std::collections::HashMap;
 
-/// A longer text does not widen its column.
-const TEXT_COLUMNS_MAX: usize = 48;
-
-/// Only the lines below this rank decide how wide that column is.
-const MEASURED_RANKS: usize = 30;
-
 /// The schedule shows this much of a panic's message. The violation or the test's output has all of it.
-const MESSAGE_COLUMNS_MAX: usize = 100;
+const MESSAGE_COLUMNS_MAX: usize = 92;
 
 /// A longer page shows more of each message, up to this many columns.
 const PREVIEW_COLUMNS_MAX: usize = 400;
@@ -29,13 +27,8 @@ const SCHEDULE_DIVISOR: usize = 6;
 impl Story<'_> {
     /// The violation, the waits, the timeline, the schedule, the disk, and `why` another schedule passes, for a page of so many `rows`.
     pub(crate) fn report(&self, schedule: &Schedule, why: Option<&Why>, rows: usize) -> Page {
-        let (mut page, mut rank) = (Page::default(), 0);
-        for row in &self.violation {
-            // The later lines of a long message say less and less.
-            let is_message = self.execution.mismatch.is_none() && !row.starts_with("  at ");
-            rank = if is_message { rank + 1 } else { 0 };
-            page.push(row, rank);
-        }
+        let mut page = Page::default();
+        self.violation.iter().for_each(|part| page.push(&part.text, part.rank));
         self.push_waits(&mut page);
         let is_about_faults = self.is_about_faults();
         self.push_timeline(
@@ -63,7 +56,9 @@ impl Story<'_> {
         page.push_summary();
         self.push_disk(&mut page);
         if let Some(why) = why.filter(|why| !why.rows.is_empty()) {
-            page.push_paragraph(&why.rows.join("\n"));
+            for row in [Row::BLANK].iter().chain(&why.rows) {
+                page.push_row(row.clone(), 0);
+            }
         }
         page
     }
@@ -74,47 +69,37 @@ impl Story<'_> {
             .into_iter()
             .map(|(at, rank)| (at, self.note(&self.lines[at]), if rank < most { rank } else { NEVER_SHOWN }))
             .collect();
-        let measured = || {
-            rows.iter().filter(|(at, _, rank)| *rank < MEASURED_RANKS && self.lines[*at].event.kind != Kind::Deviation)
-        };
-        let names = rows
-            .iter()
-            .filter(|(.., rank)| *rank < NEVER_SHOWN)
-            .map(|(_, note, _)| note.process.len())
-            .max()
-            .unwrap_or(0);
-        let texts =
-            measured().map(|(_, note, _)| note.text.len()).filter(|it| *it <= TEXT_COLUMNS_MAX).max().unwrap_or(0);
-        let digits = rows.last().map_or(0, |(_, note, _)| note.step.to_string().len()).max(6);
-        let indent = " ".repeat(digits + 3);
         let (mut ranks, marks_races) = (HashMap::new(), !self.is_about_faults());
-        for (at, Note { step, process, text, place, .. }, rank) in &rows {
+        for (at, event @ Event { process, action, place, .. }, rank) in &rows {
             let line = &self.lines[*at];
             // The places in a dependency are not repeated below a row that shows them.
             let best = ranks
-                .entry((process, text, place))
+                .entry((process, action, place))
                 .and_modify(|best: &mut usize| *best = (*best).min(*rank))
                 .or_insert(*rank);
             let is_repeated = *best < *rank && line.event.kind.is_operation();
-            let place = first_line(&line.frames).filter(|_| is_repeated).or_else(|| place.clone()).unwrap_or_default();
-            let is_panic = line.event.kind == Kind::Panic;
-            let mark = if marks_races && line.races || is_panic || differences.contains(at) { '>' } else { ' ' };
-            let text = console::truncate_str(text, if is_panic { MESSAGE_COLUMNS_MAX } else { usize::MAX }, "...");
-            let row = match line.event.kind {
-                Kind::Deviation if place.is_empty() => format!("{indent}-- {process} {text}"),
-                Kind::Deviation if line.near.is_some() => format!("{indent}-- {process} {text}, {place}"),
-                Kind::Deviation => format!("{indent}-- {process} {text}, at {place}"),
-                _ => format!("{mark}{step:digits$}  {process:names$}  {text:texts$}  {place}"),
+            let place = first_line(&line.frames).filter(|_| is_repeated).or_else(|| place.clone());
+            let row = if line.event.kind == Kind::Deviation {
+                let at = place.map(|place| format!(", {}{place}", if line.near.is_some() { "" } else { "at " }));
+                Row::Turn { now: None, text: format!("{process} {action}{}", at.unwrap_or_default()) }
+            } else {
+                let (is_panic, mut action) = (line.event.kind == Kind::Panic, action.clone());
+                if is_panic {
+                    action.value = console::truncate_str(&action.value, MESSAGE_COLUMNS_MAX, "...").into_owned();
+                }
+                let is_cause = marks_races && line.races || is_panic || differences.contains(at);
+                Row::Step(Box::new(Event {
+                    action,
+                    place,
+                    is_cause,
+                    mark: is_panic.then_some(Mark::Failure),
+                    ..event.clone()
+                }))
             };
-            page.push(&row, *rank);
+            page.push_row(row, *rank);
             if line.shows_callers || matches!(line.event.kind, Kind::Selects | Kind::Branch) && differences.contains(at)
             {
-                page.push_callers(
-                    indent.len() + 3,
-                    line.within.first().map_or(&[], Within::frames),
-                    &line.frames,
-                    *rank,
-                );
+                page.push_callers(Row::Aside, line.within.first().map_or(&[], Within::frames), &line.frames, *rank);
             }
         }
         if let Some((at, _, rank)) =

@@ -5,13 +5,14 @@
 
 use super::{
     Story,
-    calls::{BLOCK_ON, Call, Callee},
+    calls::{Call, Callee},
     holders, outcome,
     page::Page,
     places::{Within, first_line, place},
     requests::is_request,
 };
 use delay_driver::execution::Failure;
+use delay_formats::report::Row;
 use delay_sim::{
     scenario::Status,
     wire::{Event, Fact, Kind, MAIN},
@@ -125,7 +126,7 @@ impl<'a> Story<'a> {
         for (rank, (text, all)) in groups.iter().enumerate() {
             page.push(&format!("  {} in {}", subject(all), text[0]), rank);
             let Wait { call, .. } = all[0];
-            page.push_callers(6, &call.library, &call.own, rank);
+            page.push_callers(|text| Row::Verbatim(format!("   {text}")), &call.library, &call.own, rank);
             for row in &text[1..] {
                 page.push(&format!("    {row}"), rank);
             }
@@ -179,7 +180,7 @@ impl<'a> Story<'a> {
         };
         let latest = || task.poll.iter().rev().map(wait);
         let last = latest().find(|it| it.is_certain || !it.call.is_bookkeeping).or_else(|| latest().next())?;
-        if last.call.name.ends_with(BLOCK_ON) && last.is_certain {
+        if last.call.method() == "block_on" && last.is_certain {
             let future = latest()
                 .take_while(|it| it.call.own.iter().any(|it| it.address == last.event.site.own))
                 .find(|it| it.call.registers_waker);
@@ -225,7 +226,7 @@ impl<'a> Story<'a> {
         }
         let at = place(&self.names, own.clone(), Within::deepest(call).as_slice()).map(|it| format!(" at {it}"));
         let mut rows = vec![names.join(" and ") + &at.unwrap_or_default()];
-        let joins = at_line().rev().filter(|(_, call)| call.name.starts_with("JoinHandle::"));
+        let joins = at_line().rev().filter(|(_, call)| call.is_of("JoinHandle"));
         let mut joined = joins.filter_map(|(it, _)| tasks.by_waker.get(&it.address).copied());
         rows.extend(
             joined

@@ -12,6 +12,7 @@ use super::{
     requests::is_request,
     timeline::fault_name,
 };
+use delay_formats::report::Row;
 use delay_sim::wire::{Effect, Event, Fact, Injection, Kind, SOCKETS, Schedule};
 use std::collections::{HashMap, HashSet};
 
@@ -21,7 +22,7 @@ const RIVALS_MAX: usize = 64;
 /// The end of a report.
 #[derive(Default)]
 pub(crate) struct Why {
-    pub(crate) rows: Vec<String>,
+    pub(crate) rows: Vec<Row>,
     /// The indices of the lines that the rows are about, in the failing story and in the passing one.
     pub(super) failing: Vec<usize>,
     pub(super) passing: Vec<usize>,
@@ -119,7 +120,7 @@ impl<'a> Story<'a> {
             },
         };
         let mut why = difference.unwrap_or_default();
-        why.rows.insert(0, format!("why: the test passes {condition}"));
+        why.rows.insert(0, Row::sentence("why: ", format!("the test passes {condition}")));
         why
     }
 
@@ -171,7 +172,7 @@ impl<'a> Story<'a> {
                     place(&self.names, first_line(&call.own), Within::of(event, &call).as_slice()),
                 )
             }
-            _ => (line.text.clone(), self.place(line)),
+            _ => (line.action().to_string(), self.place(line)),
         };
         format!("{} {text}{}", line.task, place.map_or_else(String::new, |place| format!(", at {place}")))
     }
@@ -184,15 +185,17 @@ impl<'a> Comparison<'_, 'a> {
             || format!("{} is still delayed when the test fails", other.task),
             |at| self.failing.sentence((self.failing.lines[at].event, at)),
         );
-        let rows =
-            vec![format!("  here:     {text}"), format!("  instead:  {}", self.passing.sentence((other, instead)))];
+        let rows = vec![
+            Row::sentence("  here:     ", text),
+            Row::sentence("  instead:  ", self.passing.sentence((other, instead))),
+        ];
         Why { rows, failing: Vec::from_iter(here), passing: vec![instead] }
     }
 
     /// How a race differs from a serial order of its calls.
     fn overlap(&self) -> Why {
         let mut why = self.swap(Level::Dependency).or_else(|| self.divergence()).unwrap_or_default();
-        why.rows.insert(0, "why: the outcome differs if each call ends before the next one begins".to_owned());
+        why.rows.insert(0, Row::sentence("why: ", "the outcome differs if each call ends before the next one begins"));
         why
     }
 
@@ -246,9 +249,9 @@ impl<'a> Comparison<'_, 'a> {
         let (_, pair, passing) = best?;
         let [first, second] = pair.map(|access| self.failing.sentence(access));
         let rows = [
-            format!("  here:     {first}"),
-            format!("  and then: {second}"),
-            "  instead:  these two come in the other order".to_owned(),
+            Row::sentence("  here:     ", first),
+            Row::sentence("  and then: ", second),
+            Row::sentence("  instead:  ", "these two come in the other order"),
         ];
         Some(Why { rows: rows.into(), failing: pair.map(|(_, line)| line).into(), passing: passing.into() })
     }

@@ -5,7 +5,10 @@ use crate::{
     std::gate::{Gate, Until, Usage, Visit, locked, see, see_number, within},
 };
 use delay_core::{live::prints, world::op::GateOp};
-use delay_formats::hash::{Domain, Fingerprint};
+use delay_formats::{
+    event::Verb,
+    hash::{Domain, Fingerprint},
+};
 use std::{
     collections::VecDeque,
     mem,
@@ -67,7 +70,7 @@ impl<T> Channel<T> {
     fn push(&self, visit: &Visit, value: T) -> Result<(), T> {
         let is_closed = locked(&self.state).is_closed;
         see_number(u64::from(is_closed));
-        visit.record(if is_closed { "finds no receiver of" } else { "sends to" });
+        visit.record(if is_closed { Verb::FindsNoReceiver } else { Verb::SendsUnseen });
         if is_closed {
             return Err(value);
         }
@@ -76,10 +79,10 @@ impl<T> Channel<T> {
         Ok(())
     }
 
-    fn pop(&self, visit: &Visit, what: &str) -> Option<T> {
+    fn pop(&self, visit: &Visit, verb: Verb) -> Option<T> {
         let first = self.change(visit, |state| state.queue.pop_front());
         see(first.as_ref().map_or(Fingerprint::default(), |(_, mark)| *mark));
-        visit.record(if first.is_some() { what } else { "is done with" });
+        visit.record(if first.is_some() { verb } else { Verb::IsDoneWith });
         first.map(|(value, _)| value)
     }
 }
@@ -98,7 +101,7 @@ impl<T> Sending<T> {
         channel.change(&visit, |state| state.is_offered = true);
         visit.wait(Until::Set(OFFER_IS_OVER), None);
         channel.change(&visit, |state| state.is_offered = false);
-        channel.pop(&visit, "takes its message back from").map_or(Ok(()), |value| Err(SendError(value)))
+        channel.pop(&visit, Verb::TakesBack).map_or(Ok(()), |value| Err(SendError(value)))
     }
 
     #[track_caller]
@@ -108,7 +111,7 @@ impl<T> Sending<T> {
         if needs_no_offer && visit.is(Until::Set(CAN_SEND)) {
             return channel.push(&visit, value).map_err(TrySendError::Disconnected);
         }
-        visit.record("finds no room in");
+        visit.record(Verb::FindsNoRoom);
         Err(TrySendError::Full(value))
     }
 }
@@ -139,20 +142,20 @@ impl<T> Receiving<T> {
         let is_ready = visit.wait(Until::Set(CAN_RECEIVE), timeout);
         channel.change(&visit, |state| state.is_awaited = false);
         if !is_ready {
-            visit.record("times out on");
+            visit.record(Verb::TimesOutOn);
             return Err(RecvTimeoutError::Timeout);
         }
-        channel.pop(&visit, "receives from").ok_or(RecvTimeoutError::Disconnected)
+        channel.pop(&visit, Verb::ReceivesUnseen).ok_or(RecvTimeoutError::Disconnected)
     }
 
     #[track_caller]
     pub(super) fn try_recv(&self) -> Result<T, TryRecvError> {
         let visit = self.0.visit(Usage::Try);
         if !visit.is(Until::Set(CAN_RECEIVE)) {
-            visit.record("finds nothing in");
+            visit.record(Verb::FindsNothing);
             return Err(TryRecvError::Empty);
         }
-        self.0.pop(&visit, "receives from").ok_or(TryRecvError::Disconnected)
+        self.0.pop(&visit, Verb::ReceivesUnseen).ok_or(TryRecvError::Disconnected)
     }
 }
 

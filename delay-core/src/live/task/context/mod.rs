@@ -25,6 +25,7 @@ use crate::{
 pub use current::*;
 use delay_formats::{
     coverage::Corner,
+    event::Action,
     hash::IdMap,
     settings::{Keeps, Panics, splits::Origin},
     site::Site,
@@ -74,6 +75,7 @@ impl Cluster {
 }
 
 /// What tasks leave behind between polls.
+#[derive(Default)]
 pub struct Tasks {
     /// Spawned in this step and not polled yet, in order.
     pub spawned: Vec<(Process, TaskFuture<'static>)>,
@@ -151,14 +153,7 @@ impl Context {
             owner: QCellOwner::new(),
             seed,
             polling: Polling::default(),
-            tasks: Tasks {
-                spawned: Vec::new(),
-                panics,
-                unjoined: Vec::new(),
-                ops: 0,
-                writes: 0,
-                only_waiting: TypeFacts::default(),
-            },
+            tasks: Tasks { panics, ..Tasks::default() },
             wakers: Wakers::default(),
             threads: Threads::default(),
             cluster: Cluster::default(),
@@ -239,28 +234,28 @@ impl Context {
 
     /// Notes what an op did, if this execution is being recorded.
     #[inline]
-    pub fn record(&mut self, site: Site, text: impl FnOnce(&Self) -> String) {
+    pub fn record<A: Into<Action>>(&mut self, site: Site, action: impl FnOnce(&Self) -> A) {
         if self.recorder.is_some() {
-            let text = text(self);
-            self.record_text(self.world.actor(), site, text);
+            let action = action(self).into();
+            self.record_as(self.world.actor(), site, action);
         }
     }
 
+    /// The same for an `action` on an `object`, whose name is added.
+    #[inline]
+    pub fn record_on(&mut self, site: Site, object: Object, action: impl Into<Action>) {
+        self.record(site, |context| action.into().on(context.labels.object(&context.world, object)));
+    }
+
+    /// Records an `action` of any `process`.
     #[cold]
-    pub fn record_text(&mut self, process: Process, site: Site, text: String) {
-        let (site, text) = self.narrated(process, site, text);
-        let process = self.labels.process(&self.world, process);
+    pub fn record_as(&mut self, process: Process, site: Site, action: Action) {
+        let (site, action) = self.narrated(process, site, action);
         let (step, now) = (self.world.choices(), self.world.state.clock.now());
+        let (process, subject) = (self.labels.process(&self.world, process), self.labels.take_subject());
         if let Some(events) = &mut self.recorder {
-            events.push(Event {
-                step,
-                now,
-                process,
-                text,
-                place: Some(site),
-                site: site.location(),
-                subject: self.labels.take_subject(),
-            });
+            let (place, site) = (Some(site), site.location());
+            events.push(Event { step, now, process, action, text: String::new(), place, site, subject });
         }
     }
 

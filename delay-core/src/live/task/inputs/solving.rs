@@ -19,9 +19,9 @@ use crate::{
 };
 use delay_formats::{
     coverage::Gap,
+    event::Verb,
     hash::{Domain, Fingerprint},
     site::Site,
-    trace::action,
     verdict::{Violation, place},
 };
 use delay_symbolic::{Feasible, Path, Sort, Term};
@@ -104,7 +104,7 @@ impl Context {
         self.inputs.solving.told.extend(told.and_then(|(_, value)| Some((input, input.parse(value)?))));
         self.apply(Op::Input(InputOp::Add(print(input))));
         self.inputs.solving.recorded.extend(self.recorder.as_ref().map(|events| (input, events.len())));
-        self.record(site, |_| action::has_input(input.name(), &input.show(0)));
+        self.record(site, |_| Verb::HasInput.with(input.show(0)).on(input.name()));
         input
     }
 
@@ -159,7 +159,7 @@ impl Context {
         self.world.apply(Op::Input(InputOp::Replace(std::mem::replace(print, now), now)), crate::live::task::SITE);
         let Some(events) = &mut self.recorder else { return };
         for (input, event) in recorded {
-            events[*event].text = action::has_input(input.name(), &input.show(path.value(*input)));
+            events[*event].action.value = input.show(path.value(*input));
         }
     }
 
@@ -219,7 +219,7 @@ impl Context {
         if alternative.is_some() {
             self.inputs.decisions.push(self.world.choices() as u32 - 1);
             self.constrain(stated);
-            self.record(site, |_| format!("decides that {stated}"));
+            self.record(site, |_| Verb::Decides.with(stated.to_string()));
         } else {
             self.fix(stated, Gap::Uninterruptible, site);
         }

@@ -1,108 +1,70 @@
-//! The executions in which `sometimes!` conditions have held. The user has said that these matter, so they are kept apart from
-//! the many others, which would crowd them out.
+//! The executions in which `sometimes!` conditions have held, from which guided samples go on.
 //!
-//! A bug behind a condition is found either soon or very late, because the kept executions grow in number and length. So the search runs in
-//! rounds, and each round starts again from the *tips*: the steps at which the conditions first held.
-//!
-//! The lengths of the rounds follow the Luby sequence, which mixes many short rounds with a few long ones.
+//! A *milestone* says how many conditions have held in an execution, and which was the latest. Executions are kept apart by their
+//! milestone and by the faults that they have used, so the many executions that reach an easy condition cannot crowd out the others.
 
-use super::archive::Archive;
 use crate::search::execution::driven::Position;
 use delay_core::{live::sometimes::Milestone, random::SplitMix64};
 use std::collections::BTreeMap;
 
-/// Most milestones that are kept. A program with n conditions can have n² of them.
-const MILESTONES_MAX: usize = 64;
+/// The most groups of executions that are kept. A program with n conditions can have n² milestones.
+const GROUPS_MAX: usize = 256;
 
-/// Once a condition has held, one sample in so many starts elsewhere.
-const ELSEWHERE_ONE_IN: usize = 4;
+/// The most executions in one group.
+const POSITIONS_MAX: usize = 8;
 
-/// The shortest round has so many samples, or so many for each tip if that is more.
-const ROUND_SAMPLES: u64 = 64;
-const SAMPLES_PER_TIP: u64 = 8;
+/// A group whose executions have no faults left gets this many times fewer samples.
+const SPENT_COST: u64 = 4;
 
-/// Where a sample begins.
-#[derive(PartialEq, Eq, Debug)]
-pub(super) struct Start {
-    pub(super) position: Position,
-    /// Its last step has not been offered to the archives of this round.
-    pub(super) is_tip: bool,
-}
-
-/// The executions that have reached one milestone.
-#[derive(Debug)]
-pub(super) struct Reached {
-    /// They end at the step in which the condition has become true.
-    pub(super) entries: Archive,
-    /// They have gone on from there to new behavior.
-    pub(super) continuations: Archive,
-    uses: u64,
-}
-
-impl Default for Reached {
-    fn default() -> Self {
-        Self { entries: Archive::preferring_short(), continuations: Archive::preferring_short(), uses: 0 }
-    }
+/// The executions with the same milestone and the same faults. Each ends at the step in which its latest condition has become true.
+#[derive(Debug, Default)]
+struct Group {
+    /// The shortest comes first.
+    positions: Vec<Position>,
+    has_faults_left: bool,
+    /// The cost of the samples that have started from this group.
+    spent: u64,
 }
 
 /// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Milestones {
-    reached: BTreeMap<Milestone, Reached>,
-    pub(super) tips: Vec<Position>,
-    /// The number of the present round, and the tips and samples that it has had.
-    round: u64,
-    used_tips: usize,
-    samples: u64,
+    groups: BTreeMap<(Milestone, u64), Group>,
 }
 
 impl Milestones {
-    /// Where the executions with this milestone are kept. None if no condition has held, or if there is no room.
-    pub(super) fn reached(&mut self, milestone: Milestone) -> Option<&mut Reached> {
-        // Each condition has room at least when it holds alone.
-        let has_room =
-            self.reached.len() < MILESTONES_MAX || milestone.count == 1 || self.reached.contains_key(&milestone);
-        (milestone.count > 0 && has_room).then(|| self.reached.entry(milestone).or_default())
-    }
-
-    /// Starts the next round if the present one has had its samples. Returns whether it has done so.
-    pub(super) fn restart_if_due(&mut self) -> bool {
-        let is_due = self.samples >= ROUND_SAMPLES.max(SAMPLES_PER_TIP * self.tips.len() as u64) * luby(self.round);
-        if is_due {
-            *self = Self { tips: std::mem::take(&mut self.tips), round: self.round + 1, ..Self::default() };
+    /// Keeps the position `at`, where an execution with these `faults` has reached a `milestone`.
+    pub(super) fn add(
+        &mut self,
+        (milestone, faults): (Milestone, u64),
+        at: &Position,
+        has_faults_left: bool,
+        random: &mut SplitMix64,
+    ) {
+        if self.groups.len() == GROUPS_MAX && !self.groups.contains_key(&(milestone, faults)) {
+            return;
         }
-        is_due
+        let Group { positions, .. } =
+            self.groups.entry((milestone, faults)).or_insert_with(|| Group { has_faults_left, ..Group::default() });
+        if positions.len() == POSITIONS_MAX {
+            // The shortest stays, since it is the cheapest to run again.
+            positions.remove(1 + random.below(POSITIONS_MAX - 1));
+        }
+        positions.insert(positions.partition_point(|other| other.steps <= at.steps), at.clone());
     }
 
-    /// Where the next sample begins, unless it is to begin elsewhere. Draws no random number until a condition has held.
+    /// Where the next sample begins: at the end of a kept execution, or a few steps before.
     ///
-    /// A round first takes each tip. Then the share of a milestone grows with its number of conditions.
-    /// A new milestone gets all turns until it has caught up.
-    pub(super) fn draw(&mut self, random: &mut SplitMix64) -> Option<Start> {
-        if self.tips.is_empty() && self.reached.is_empty() {
-            return None;
-        }
-        self.samples += 1;
-        if random.below(ELSEWHERE_ONE_IN) == 0 {
-            return None;
-        }
-        if let Some(tip) = self.tips.get(self.used_tips) {
-            self.used_tips += 1;
-            return Some(Start { position: tip.clone(), is_tip: true });
-        }
-        let (_, reached) =
-            self.reached.iter_mut().min_by_key(|(milestone, it)| it.uses / u64::from(milestone.count))?;
-        reached.uses += 1;
-        let takes_entry = random.below(2) == 0 || reached.continuations.is_empty();
-        let archive = if takes_entry { &mut reached.entries } else { &mut reached.continuations };
-        Some(Start { position: archive.draw(random), is_tip: false })
+    /// The share of a group grows with its number of conditions. A new group gets all samples until it has caught up.
+    pub(super) fn draw(&mut self, random: &mut SplitMix64) -> Option<Position> {
+        let (_, group) =
+            self.groups.iter_mut().min_by_key(|((milestone, _), it)| it.spent / u64::from(milestone.count))?;
+        let count = group.positions.len();
+        let kept = &group.positions[random.below(count).min(random.below(count))];
+        group.spent += u64::from(kept.steps + super::SHORT) * if group.has_faults_left { 1 } else { SPENT_COST };
+        let reach = [1, 1, 8, 32][random.below(4)].min(kept.steps + 1);
+        Some(kept.until(kept.steps - random.below(reach as usize) as u32))
     }
-}
-
-/// The sequence 1, 1, 2, 1, 1, 2, 4, 1, and so on, in which each power of two gets the same sum.
-fn luby(index: u64) -> u64 {
-    let exponent = (index + 2).ilog2();
-    if (index + 2).is_power_of_two() { 1 << (exponent - 1) } else { luby(index + 1 - (1 << exponent)) }
 }
 
 #[cfg(test)]
@@ -110,28 +72,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rounds_have_the_lengths_of_the_paper() {
-        assert_eq!((0..16).map(luby).collect::<Vec<_>>(), [1, 1, 2, 1, 1, 2, 4, 1, 1, 2, 1, 1, 2, 4, 8, 1]);
-    }
-
-    #[test]
-    fn each_round_starts_from_every_tip_and_keeps_nothing_else() {
-        let tips = [3, 5].map(|steps| Position { steps, ..Position::default() });
-        let (mut milestones, mut random) = (Milestones::default(), SplitMix64::new(0));
-        let mut milestone = Milestone::default();
-        milestone.count = 1;
-        milestones.tips.extend(tips.clone());
-        for length in [1, 1, 2, 1] {
-            assert!(milestones.reached.is_empty());
-            milestones.reached(milestone).unwrap().entries.offer(0, &tips[0], true, &mut random);
-            let mut starts = Vec::new();
-            for _ in 0..length * ROUND_SAMPLES {
-                assert!(!milestones.restart_if_due());
-                starts.extend(milestones.draw(&mut random));
-            }
-            assert_eq!(starts[..2], tips.clone().map(|position| Start { position, is_tip: true }));
-            assert!(starts[2..].iter().all(|start| !start.is_tip));
-            assert!(milestones.restart_if_due());
+    fn a_milestone_with_more_conditions_gets_more_samples_however_rarely_it_is_reached() {
+        let (mut milestones, random) = (Milestones::default(), &mut SplitMix64::new(0));
+        assert_eq!(milestones.draw(random), None);
+        for (count, steps, times) in [(1, 100, 1_000), (4, 200, 1)] {
+            let mut milestone = Milestone::default();
+            milestone.count = count;
+            let position = Position { steps, ..Position::default() };
+            (0..times).for_each(|_| milestones.add((milestone, 0), &position, true, random));
         }
+        let later = (0..100).filter(|_| milestones.draw(random).unwrap().steps > 100).count();
+        assert!((60..80).contains(&later), "{later}");
     }
 }

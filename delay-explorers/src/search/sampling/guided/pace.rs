@@ -24,7 +24,7 @@ pub(super) struct Pace {
     /// One step in so many departs.
     one_in: usize,
     /// The step that departs for certain.
-    departs_at: Option<u64>,
+    departs_at: u64,
     /// Tasks run in any order, and not in the explorer's.
     shuffles: bool,
     /// Each task with the step at which it goes on.
@@ -39,34 +39,23 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// For so many steps from this one on.
-    pub(super) fn new(from: u32, length: u32, random: &mut SplitMix64) -> Self {
-        let shuffles = random.below(2) == 0;
-        let one_in = length as usize / (1 + random.below(DEPARTURES_MAX));
-        // What is left broken, later samples build on.
-        let (heals, recovers_at) = (random.below(3) == 0, u64::from(from) + span(length, random));
-        let departs_at = (from > 0 && random.below(4) > 0).then_some(from.into());
-        Self {
-            length,
-            one_in,
-            departs_at,
-            shuffles,
-            stalled: Vec::new(),
-            recovers_at,
-            heals,
-            bounces: false,
-            last_steps: None,
-        }
-    }
-
-    /// The same for a sample that starts where a `sometimes!` condition has held, or later.
+    /// The pace of `length` steps that begin at the step `from`, where a `sometimes!` condition has held.
     ///
     /// The code that handles the situation comes next, so the first departure comes early. A stall has often caused the situation, so in half
     /// of the samples the task that has waited longest goes on waiting.
-    pub(super) fn after_condition(from: u32, length: u32, random: &mut SplitMix64) -> Self {
-        let departs_at = Some(u64::from(from) + random.below(SOON).min(random.below(SOON)) as u64);
-        let last_steps = (random.below(2) == 0).then(IdMap::default);
-        Self { departs_at, last_steps, ..Self::new(from, length, random) }
+    pub(super) fn new(from: u32, length: u32, random: &mut SplitMix64) -> Self {
+        Self {
+            length,
+            one_in: length as usize / (1 + random.below(DEPARTURES_MAX)),
+            departs_at: u64::from(from) + random.below(SOON).min(random.below(SOON)) as u64,
+            shuffles: random.below(2) == 0,
+            stalled: Vec::new(),
+            // Most samples leave their faults unrepaired, for later samples to build on.
+            heals: random.below(3) == 0,
+            recovers_at: u64::from(from) + span(length, random),
+            bounces: false,
+            last_steps: (random.below(2) == 0).then(IdMap::default),
+        }
     }
 
     /// Takes note of the step that was just made.
@@ -84,7 +73,7 @@ impl Pace {
             let until = step + 1 + random.below(self.length as usize) as u64;
             self.stalled.extend(enabled.min_by_key(|task| last_steps.get(&task.number())).map(|task| (*task, until)));
         }
-        let departs = self.departs_at == Some(step) || random.below(self.one_in) == 0;
+        let departs = self.departs_at == step || random.below(self.one_in) == 0;
         if let Some((process, _)) = world.state.choosing() {
             let is_drawn = departs || (self.shuffles || process.is_environment()) && random.below(2) == 0;
             return if is_drawn { any_of(world, process, random).unwrap_or(first) } else { first };

@@ -9,23 +9,16 @@ use super::{
     page::Page,
     places::{Within, first_line},
 };
-use delay_driver::incident::Message;
 use delay_formats::{
+    event::{Event, FAULTS, Mark, Verb},
     numbers::count,
-    trace::{
-        Trace,
-        action::{self, Action, FAULTS, SENT},
-        notes::{Mark, Note},
-    },
+    report,
 };
-use delay_sim::wire::{Act, Activity, Effect, Fate, Injection, Kind};
+use delay_sim::wire::{Act, Activity, Effect, Fate, Injection, Kind, MILLISECOND};
 use rows::{Row, is_turning_point};
 use sentences::Wording;
 pub(crate) use sentences::fault_name;
 use std::collections::HashSet;
-
-/// A longer text does not widen its column.
-const TEXT_COLUMNS_MAX: usize = 72;
 
 /// How much of a message a diagram shows.
 pub(super) const DIAGRAM_COLUMNS: usize = 80;
@@ -33,21 +26,6 @@ pub(super) const DIAGRAM_COLUMNS: usize = 80;
 /// The most rows in a trace or a diagram, and the most activities of each row.
 const SAVED_ROWS_MAX: usize = 150;
 const SAVED_PARTS_MAX: usize = 4;
-
-/// The messages among the events of a trace, oldest first. This reads what [`Story::timeline_notes`] has written.
-pub(crate) fn saved_messages(trace: &Trace) -> Vec<Message> {
-    let messages = trace.events.iter().filter_map(|event| {
-        let Action::Sends(route) = Action::of(&event.text) else { return None };
-        let (value, receiver) = action::route(route)?;
-        let [length, _, "at", time, "ms"] = action::words(value).collect::<Vec<_>>()[..] else { return None };
-        Some(Message {
-            time: time.parse().ok()?,
-            hosts: [event.process.clone(), receiver.to_owned()],
-            length: length.parse().ok()?,
-        })
-    });
-    messages.collect()
-}
 
 impl<'a> Story<'a> {
     /// The timeline up to the failure.
@@ -127,37 +105,38 @@ impl<'a> Story<'a> {
     pub(super) fn push_timeline(&self, page: &mut Page, most: usize, columns: usize) {
         let (rows, wording) = (self.rows(), Wording::new(self.execution, self.shows_bytes.then_some(columns)));
         let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
-        let (mut lines, digits) = (Vec::new(), end.to_string().len());
-        for fault in self.injections() {
-            lines.extend(lines.is_empty().then(|| "\nincident:".to_owned()));
-            lines.push(format!(
-                "  {:digits$} ms  {}{}",
-                fault.at,
-                fault_name(&fault),
-                sentences::duration(&fault, self.activities(), end)
-            ));
+        let (mut lines, faults) = (Vec::new(), self.injections());
+        lines.extend(faults.first().into_iter().flat_map(|_| [report::Row::BLANK, report::Row::verbatim("incident:")]));
+        for fault in &faults {
+            let text = fault_name(fault) + &sentences::duration(fault, self.activities(), end);
+            lines.push(report::Row::Turn { now: Some(fault.at * MILLISECOND), text });
         }
-        lines.push("\ntimeline, in virtual time:".to_owned());
+        lines.extend([report::Row::BLANK, report::Row::verbatim("timeline, in virtual time:")]);
         let runs = |limit: usize| rows.chunk_by(move |a, b| a.rank >= limit && b.rank >= limit);
         let limit = (0..=most).rfind(|limit| runs(*limit).count() <= most).unwrap_or(0);
-        let shown =
-            || runs(limit).filter(|run| run.len() == 1 && !is_turning_point(run[0].parts[0])).map(|run| &run[0]);
-        let names = shown().map(|row| wording.host(row.parts[0]).len()).max().unwrap_or(0);
-        let texts = shown().map(|row| wording.row(row).len()).filter(|it| *it <= TEXT_COLUMNS_MAX).max().unwrap_or(0);
-        for run in runs(limit) {
+        lines.extend(runs(limit).map(|run| {
             let [row] = run else {
-                lines.push(format!("  {:digits$}     ({} left out)", "", count(run.len() as u64, "row")));
-                continue;
+                return report::Row::Aside(format!("({} left out)", count(run.len() as u64, "row")));
             };
             let (first, text, place) = (row.parts[0], wording.row(row), self.row_place(row));
-            let text = match first.act {
-                _ if !is_turning_point(first) => format!("{:names$}  {text:texts$}  {place}", wording.host(first)),
-                _ if place.is_empty() => format!("-- {text}"),
-                _ => format!("-- {text}, at {place}"),
-            };
-            lines.push(format!("  {:digits$} ms  {text}", first.time));
-        }
-        page.push_extra(&lines.join("\n"));
+            let (now, place) = (first.time * MILLISECOND, Some(place).filter(|place| !place.is_empty()));
+            if is_turning_point(first) {
+                return report::Row::Turn {
+                    now: Some(now),
+                    text: text + &place.map(|it| format!(", at {it}")).unwrap_or_default(),
+                };
+            }
+            let (process, action) = (wording.host(first).to_owned(), Verb::Other.with(text));
+            report::Row::Moment(Box::new(Event {
+                step: first.step.into(),
+                now,
+                process,
+                action,
+                place,
+                ..Event::default()
+            }))
+        }));
+        page.push_extra(lines);
     }
 
     /// The faults of the incident that have come before the failure.
@@ -166,8 +145,8 @@ impl<'a> Story<'a> {
         self.execution.injections().into_iter().filter(|it| it.at <= end).collect()
     }
 
-    /// The most telling activities as events, in the words from which a diagram draws arrows. Without `columns` they hold no bytes.
-    pub(super) fn timeline_notes(&self, columns: Option<usize>) -> Vec<Note> {
+    /// The most telling activities as events, for a diagram or a trace. Without `columns` they hold no bytes.
+    pub(super) fn timeline_notes(&self, columns: Option<usize>) -> Vec<Event> {
         let (all, wording) = (self.activities(), Wording::new(self.execution, columns.filter(|_| self.shows_bytes)));
         let rows = self.rows().into_iter().filter(|row| row.rank < SAVED_ROWS_MAX);
         let saved: HashSet<_> = rows.flat_map(|row| row.parts.into_iter().take(SAVED_PARTS_MAX)).collect();
@@ -179,24 +158,34 @@ impl<'a> Story<'a> {
             }
             let (host, peer, time) = (wording.host(activity), &wording.hosts[activity.peer], sent.time);
             let value = format!("{} (at {time} ms)", wording.payload(&[sent]));
-            let (process, text) = match activity.act {
-                Act::Send => (host, format!("{SENT} {value} to {peer}")),
-                Act::Receive => (host, format!("receives {value} from {peer}")),
-                Act::Panic => (host, "panics".to_owned()),
-                _ if is_turning_point(activity) => (FAULTS, format!("{} (at {time} ms)", wording.parts(&[activity]))),
-                _ => (host, format!("{} (at {time} ms)", wording.parts(&[activity]))),
+            let sentence = || Verb::Other.with(format!("{} (at {time} ms)", wording.parts(&[activity])));
+            let (process, action) = match activity.act {
+                Act::Send => (host, Verb::Sends.with(&value).on(peer)),
+                Act::Receive => (host, Verb::Receives.with(&value).on(peer)),
+                Act::Panic => (host, Verb::PanicsSilently.into()),
+                _ if is_turning_point(activity) => (FAULTS, sentence()),
+                _ => (host, sentence()),
             };
             let place = self.activity_place(activity);
             let source = place.as_ref().and_then(|place| Some(format!("{place}: {}", self.names.source(place)?)));
             let (step, sent, mark) =
                 (activity.step.into(), Some(sent.step.into()), (activity.act == Act::Loss).then_some(Mark::Fault));
-            notes.push(Note { step, process: process.to_owned(), text, place, sent, source, mark, connection: None });
+            notes.push(Event {
+                step,
+                process: process.to_owned(),
+                action,
+                place,
+                sent,
+                source,
+                mark,
+                ..Event::default()
+            });
             if activity.act == Act::Send && matches!(activity.fate, Fate::Lost | Fate::Unsent) {
-                notes.push(Note {
+                notes.push(Event {
                     step,
                     process: FAULTS.to_owned(),
-                    text: format!("loses {value} to {peer}"),
-                    ..Note::default()
+                    action: Verb::Loses.with(value).on(peer),
+                    ..Event::default()
                 });
             }
         }

@@ -39,9 +39,7 @@ impl Row<'_> {
         let first = self.parts[0];
         match (first.act, next.act) {
             _ if first.time != next.time => false,
-            (Act::Change, Act::Sync) => {
-                self.parts.len() == 1 && first.length > 0 && first.text.0.ends_with(&next.text.0)
-            }
+            (Act::Write, Act::Sync) => self.parts.len() == 1 && first.text == next.text,
             (Act::Loss, Act::Loss) | (Act::Sync, Act::Sync) => true,
             (Act::Send, Act::Send) if self.parts.iter().all(|it| continues(it, next)) => true,
             (Act::Send, Act::Send) | (Act::Failure, Act::Failure) => {
@@ -112,7 +110,7 @@ fn distances(rows: &[Row<'_>], links: &[Vec<usize>]) -> Vec<usize> {
         let is_environment = (first.act, first.host, first.peer) == (Act::Outage, 0, 0);
         is_turning_point(first) && !is_environment
             || at + 1 == rows.len()
-            || (first.act, first.fate) == (Act::Change, Fate::Lost)
+            || matches!(first.act, Act::Write | Act::Change) && first.fate == Fate::Lost
     };
     let mut open: VecDeque<_> = (0..rows.len()).filter(is_origin).map(|at| (at, 0)).collect();
     let mut distances = vec![DISTANCE_MAX; rows.len()];
@@ -136,7 +134,18 @@ fn fold<'a>(activities: &'a [Activity], rows: impl Iterator<Item = (Row<'a>, usi
             let it = if part.act == Act::Receive { &activities[part.source] } else { *part };
             // On loopback, only the port tells the receivers apart.
             let receiver = (it.peer, (it.host == it.peer).then_some(it.port));
-            (part.act, it.host, receiver, it.fate, it.is_held, it.site.own, it.length, &it.bytes.0, &it.text.0)
+            (
+                part.act,
+                it.host,
+                receiver,
+                it.fate,
+                it.is_held,
+                it.site.own,
+                it.length,
+                &it.bytes.0,
+                &it.text.0,
+                (it.act == Act::Write).then_some(it.source),
+            )
         };
         let mut key: Vec<_> = row.parts.iter().map(content).collect();
         key.sort_unstable();

@@ -133,9 +133,11 @@ impl<'a> Wording<'a> {
     }
 
     fn change(&self, change: &Activity, is_synced: bool) -> String {
-        let text = match change.text.0.strip_prefix("the write of ").and_then(|rest| rest.split_once(" at ")) {
-            Some((_, target)) => format!("writes {} at {target}", self.payload(&[change])),
-            None => with_verb(&change.text.0),
+        let text = match change.act {
+            Act::Write => {
+                format!("writes {} at offset {} to {}", self.payload(&[change]), change.source, change.text.0)
+            }
+            _ => change.text.0.clone(),
         };
         match change.fate {
             Fate::Lost => text + " (not synced, and lost later)",
@@ -163,7 +165,7 @@ impl<'a> Wording<'a> {
             }
             Act::Close => format!("hangs up on {}", self.receivers(parts)),
             Act::Failure => format!("{text} {}", names(&parts.iter().map(|it| self.peer(it)).collect::<Vec<_>>())),
-            Act::Change => self.change(first, last.act == Act::Sync),
+            Act::Write | Act::Change => self.change(first, last.act == Act::Sync),
             Act::Sync => format!("syncs {}", names(&parts.iter().map(|it| it.text.0.clone()).collect::<Vec<_>>())),
             Act::Loss if parts.len() > 1 => format!("loses {} unsynced changes, wholly or in part", parts.len()),
             Act::Loss => format!("loses {text}"),
@@ -188,29 +190,5 @@ impl<'a> Wording<'a> {
             [Activity { time, .. }] => format!("{text}; again at {time} ms"),
             [.., Activity { time, .. }] => format!("{text}; {} more times until {time} ms", repeats.len()),
         }
-    }
-}
-
-/// Turns the simulator's `noun` for a change of a file into what a node does.
-fn with_verb(noun: &str) -> String {
-    let verbs = [
-        ("creation", "creates"),
-        ("removal", "removes"),
-        ("rename", "renames"),
-        ("truncation", "truncates"),
-        ("change to 0 bytes", "empties"),
-    ];
-    let phrase = |(action, verb)| Some(format!("{verb} {}", noun.strip_prefix(&format!("the {action} of "))?));
-    verbs.into_iter().find_map(phrase).unwrap_or_else(|| format!("makes {noun}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_change_of_a_file_is_told_with_a_verb() {
-        assert_eq!(with_verb("the rename of `a` to `b`"), "renames `a` to `b`");
-        assert_eq!(with_verb("a store to the map of `a`"), "makes a store to the map of `a`");
     }
 }

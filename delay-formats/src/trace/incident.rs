@@ -1,11 +1,8 @@
-//! Reads the texts of a pin for what stays the same after an edit.
+//! Finds what stays the same after an edit in the events and the violation of a pin.
 
 use crate::{
+    event::{Action, FAULTS, Verb},
     settings::fault::Kind,
-    trace::{
-        Line,
-        action::{self, Action, FAULTS},
-    },
 };
 use std::collections::BTreeSet;
 
@@ -27,22 +24,23 @@ pub enum Trigger {
 }
 
 impl Trigger {
-    /// Reads an event.
-    pub fn of(Line { process, text, .. }: &Line) -> Self {
-        let begins = |start: &str| text.starts_with(start);
-        match action::verb(text) {
-            "chooses" | "flips" | "decides" => Self::Outcome,
-            _ if Action::of(text) == Action::SeesTimer => Self::Timer,
-            _ if process != FAULTS || text.ends_with("as scripted") => Self::Step,
-            _ if ["loses the last ", "sets the clock ", "lets the clock "].into_iter().any(begins) => Self::Outcome,
-            "loses" => Self::Mishap(Kind::Drop),
-            "duplicates" => Self::Mishap(Kind::Duplicate),
-            "holds" => Self::Mishap(Kind::Delay),
-            "lets" if text.ends_with(" overtake others") => Self::Mishap(Kind::Reorder),
-            "crashes" => Self::Outage(Some(Kind::Crash)),
-            "cuts" if begins("cuts the link ") => Self::Outage(Some(Kind::PartialPartition)),
-            "cuts" => Self::Outage(Some(Kind::Partition)),
-            "restarts" | "heals" => Self::Outage(None),
+    /// The trigger of an `action` of this `process`.
+    pub fn of(process: &str, action: &Action) -> Self {
+        match action.verb {
+            Verb::Chooses | Verb::Flips | Verb::Decides => Self::Outcome,
+            Verb::SeesTimer => Self::Timer,
+            _ if process != FAULTS || action.is_scripted => Self::Step,
+            Verb::LosesWrites | Verb::TearsWrites | Verb::SetsClock | Verb::SkewsClock | Verb::DriftsClock => {
+                Self::Outcome
+            }
+            Verb::Loses => Self::Mishap(Kind::Drop),
+            Verb::Duplicates => Self::Mishap(Kind::Duplicate),
+            Verb::HoldsBack => Self::Mishap(Kind::Delay),
+            Verb::Reorders => Self::Mishap(Kind::Reorder),
+            Verb::Crashes => Self::Outage(Some(Kind::Crash)),
+            Verb::CutsLink | Verb::CutsOneWay => Self::Outage(Some(Kind::PartialPartition)),
+            Verb::Isolates => Self::Outage(Some(Kind::Partition)),
+            Verb::Restarts | Verb::HealsPartition | Verb::HealsLink | Verb::HealsOneWay => Self::Outage(None),
             _ => Self::Clock,
         }
     }
@@ -53,46 +51,45 @@ impl Trigger {
     }
 }
 
-/// The node that an event starts.
-pub fn started_node(text: &str) -> Option<&str> {
-    text.strip_prefix("starts node ")
+/// The mailboxes to which the message may have been sent that an `action` of this `process` receives, delivers or harms.
+pub fn mailboxes<'a>(process: &'a str, action: &'a Action) -> Vec<&'a str> {
+    match action.verb {
+        _ if action.is_scripted => Vec::new(),
+        Verb::Loses | Verb::Duplicates | Verb::HoldsBack | Verb::Reorders | Verb::Delivers | Verb::DeliversAhead => {
+            vec![&action.object]
+        }
+        _ => action.receipts(process).into_iter().map(|receipt| receipt.mailbox).collect(),
+    }
 }
 
-/// The possible routes of the message that an event receives, delivers or harms.
-pub fn routes(line: &Line) -> Vec<String> {
-    if let Action::Receives(received) = Action::of(&line.text) {
-        return action::receipts(received, &line.process).map(|receipt| receipt.route).collect();
-    }
-    let verbs = ["loses ", "duplicates ", "holds back ", "lets ", "delivers "];
-    let rests = verbs.into_iter().filter_map(|verb| line.text.strip_prefix(verb));
-    let routes = rests.filter_map(|rest| rest.trim_end_matches(" overtake others").split(", ahead of ").next());
-    routes.map(|route| route.replace(", held back before,", "")).collect()
-}
+/// An event without its values: its verb, the kind of its message and the names that it involves.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Shape(Verb, Vec<String>);
 
-/// An event without its values. `None` if the event says nothing about the order of steps.
-pub fn shape(text: &str, nodes: &BTreeSet<String>) -> Option<String> {
-    let text = action::first_line(text);
-    let is_ignored = matches!(Action::of(text), Action::Waits | Action::Panics) || action::input(text).is_some();
-    if is_ignored || text.starts_with("reads the clock") {
-        return None;
+impl Shape {
+    /// `None` if the event says nothing about the order of steps. `nodes` are the names of all nodes.
+    pub fn of(action: &Action, nodes: &BTreeSet<String>) -> Option<Self> {
+        let Action { verb, value, object, peer, .. } = action;
+        Some(match verb {
+            Verb::Waits | Verb::Panics | Verb::PanicsSilently | Verb::HasInput | Verb::ReadsClock => return None,
+            // The order in which nodes start decides which side of a partition is named, and which end of a link comes first.
+            Verb::Isolates => {
+                let is_named = |node: &String| object.split(", ").any(|name| name == node);
+                let (one, other): (Vec<_>, Vec<_>) = nodes.iter().cloned().partition(is_named);
+                Self(*verb, one.max(other))
+            }
+            Verb::CutsLink | Verb::CutsLinkByScript | Verb::HealsLink => {
+                Self(*verb, vec![object.min(peer).clone(), object.max(peer).clone()])
+            }
+            _ => {
+                let kind = value.split(['{', '[', '=', ':', '\n']).next().unwrap_or_default();
+                let words =
+                    [kind, peer, object].into_iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
+                let names = words.filter(|word| word.starts_with(char::is_alphabetic)).map(str::to_owned);
+                Self(if *verb == Verb::DeliversAhead { Verb::Delivers } else { *verb }, names.collect())
+            }
+        })
     }
-    // The order in which nodes start decides which side of a partition is named, and which end of a link comes first.
-    if let Some(side) = text.strip_prefix("cuts ").and_then(|rest| rest.strip_suffix(" off from the other nodes")) {
-        let (one, other): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| side.split(", ").any(|it| it == *node));
-        return Some(format!("cuts {:?}", one.max(other)));
-    }
-    if text.contains(" the link between ") {
-        return Some(format!("{:?}", action::words(text).collect::<BTreeSet<_>>()));
-    }
-    let text = text.split(", ahead of ").next().unwrap_or(text);
-    let peer = [" in vain to ", " to ", " from "].into_iter().find_map(|word| text.rfind(word));
-    let (deed, peer) = text.split_at(peer.unwrap_or(text.len()));
-    let words = action::words(before_values(deed)).chain(action::words(peer));
-    Some(words.filter(|word| !word.starts_with(|c: char| c.is_ascii_digit())).collect::<Vec<_>>().join(" "))
-}
-
-fn before_values(text: &str) -> &str {
-    text.split(['{', '[', '=', ':']).next().unwrap_or(text)
 }
 
 /// What a failure is about, whichever task notices it and whichever values it shows.
@@ -107,7 +104,7 @@ pub enum Symptom {
 }
 
 impl Symptom {
-    /// Reads the first line of a violation.
+    /// Reads the first line of a [saved](crate::verdict::Violation::saved) violation.
     pub fn of(line: &str) -> Self {
         let before = |ends: &[&str]| ends.iter().find_map(|end| Some(line.split_once(end)?.0));
         let after_colon = line.split_once(": ").map_or(line, |(_, message)| message);
@@ -132,11 +129,15 @@ impl Symptom {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::verdict::{DeadEnd, Goal, Violation};
+    use crate::{
+        trace::Line,
+        verdict::{DeadEnd, Goal, Violation},
+    };
 
     #[test]
     fn a_shape_keeps_the_kind_of_a_message_and_its_peer() {
-        let shape = |text| shape(text, &["a", "b", "c"].map(str::to_owned).into());
+        let line = |text: &str| Line { step: 1, process: String::new(), text: text.to_owned() };
+        let shape = |text| Shape::of(&line(text).action(), &["a", "b", "c"].map(str::to_owned).into());
         let vote = shape("sends (1, Vote { term: 1 }) to n1");
         assert_eq!(vote, shape("sends (7, Vote { term: 2, log: [Put] }) to n1"));
         assert_ne!(vote, shape("sends (1, Vote { term: 1 }) to n2"));

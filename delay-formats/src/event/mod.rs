@@ -1,0 +1,76 @@
+//! The event that both engines produce, and that reports, diagrams and traces are made from.
+//!
+//! Causes and pins are found from the fields of an event. `wording.rs` makes its sentence, and only `trace/events.rs` reads one.
+
+mod action;
+mod verb;
+
+#[cfg(feature = "results")]
+pub(crate) use action::AS_SCRIPTED;
+pub use action::{Action, Receipt};
+#[cfg(feature = "results")]
+use serde::{Deserialize, Serialize};
+pub use verb::{Setback, Verb};
+
+/// The process of injected faults.
+pub const FAULTS: &str = "faults";
+/// The process of the marks around a loop.
+pub const LOOP: &str = "--";
+
+/// One thing that has happened in an execution.
+#[cfg(feature = "results")]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Event {
+    /// The number of its step; 0 is the set-up.
+    pub step: u64,
+    /// Virtual nanoseconds since the start.
+    pub now: u64,
+    /// The task or node that acts.
+    pub process: String,
+    /// What the process does.
+    pub action: Action,
+    /// `file:line`, perhaps followed by lines in a dependency.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub place: Option<String>,
+    /// The source code at its places, each line after its `file:line`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
+    /// The step in which its message was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sent: Option<u64>,
+    /// The connection that carries its statement, or that the server closes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub connection: Option<Connection>,
+    /// Present if the event stands out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mark: Option<Mark>,
+    /// The event is on the chain of causes that ends in the failure.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_cause: bool,
+}
+
+/// Why an event stands out.
+#[cfg(feature = "results")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Mark {
+    /// An injected or scripted fault.
+    Fault,
+    /// Any other deviation from the default schedule.
+    Delay,
+    /// The failing and the passing execution differ here.
+    Difference,
+    /// The execution fails here.
+    Failure,
+}
+
+/// A connection to a real server.
+#[cfg(feature = "results")]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Connection {
+    /// From 1.
+    pub number: u32,
+    /// The name of the server.
+    pub server: String,
+}
