@@ -66,8 +66,6 @@ pub struct Driver<R> {
     pub budget: Budget,
     /// The first execution that passed. Its size and its panics are what is normal for the test.
     pub passing: Option<Rc<Execution>>,
-    /// The schedule of that execution.
-    pub(crate) passing_schedule: Option<Schedule>,
     /// Set once a passing schedule has done something else when it was run again.
     pub divergence: Option<Divergence>,
     pub outside: Outside,
@@ -93,7 +91,6 @@ impl<R: Runner> Driver<R> {
             runner,
             budget,
             passing: None,
-            passing_schedule: None,
             divergence: None,
             outside: Outside::default(),
             conditions: Conditions::default(),
@@ -150,7 +147,6 @@ impl<R: Runner> Driver<R> {
         }
         if self.passing.is_none() && execution.passes() {
             self.passing = Some(Rc::clone(&execution));
-            self.passing_schedule = Some(execution.resolved(schedule));
         }
         Ok(execution)
     }

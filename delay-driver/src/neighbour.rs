@@ -17,6 +17,9 @@ const SEARCH_TIME_MAX: Duration = Duration::from_secs(5);
 /// Nor after this many.
 const CANDIDATES_MAX: usize = 200;
 
+/// How many other seeds are tried.
+const SEEDS_MAX: u64 = 4;
+
 /// A passing execution, which is narrated. If it has the failing schedule, one `select!` was forced to begin with another branch.
 #[derive(Debug)]
 pub struct Neighbour {
@@ -26,7 +29,9 @@ pub struct Neighbour {
 
 impl<R: Runner> Driver<R> {
     /// Tries the failing schedule without its last deviation, and then without any. If neither passes, tries in turn: the serial order of a race, another first
-    /// branch in one `select!`, another seed, one more delay, other explorers, and the first schedule that has passed.
+    /// branch in one `select!`, other seeds, one more delay, and other explorers.
+    ///
+    /// The result depends only on the `finding`, so a replay gets the same neighbour as the search did.
     pub fn passing_neighbour(&mut self, finding: &Finding) -> io::Result<Option<Neighbour>> {
         let failing = &finding.schedule;
         let prefix = |length| Schedule { deviations: failing.deviations[..length].to_vec(), ..failing.clone() };
@@ -39,22 +44,22 @@ impl<R: Runner> Driver<R> {
         if found.is_none() {
             found = self.first_passing(unforced(in_serial_order(finding), failing))?;
         }
-        let Some(passed) = self.passing_schedule.clone().filter(|_| found.is_none()) else { return Ok(found) };
-        found = self.first_passing(other_selects(&finding.execution).into_iter().map(|it| (failing.clone(), it)))?;
+        if found.is_none() {
+            found =
+                self.first_passing(other_selects(&finding.execution).into_iter().map(|it| (failing.clone(), it)))?;
+        }
+        let other_seeds =
+            |is_wanted| (0..SEEDS_MAX).filter(move |_| is_wanted).map(|seed| Schedule { seed, ..prefix(0) });
+        let is_random = failing.settings.explorer.is_random();
         if found.is_none() && !self.runner.is_interrupted() {
-            let other_seed =
-                (!failing.settings.explorer.is_random()).then(|| Schedule { seed: passed.seed, ..prefix(0) });
             let longer = with_one_more_delay(failing, &*self.run_to_end(failing)?);
-            found = self.first_passing(unforced(other_seed.into_iter().chain(longer), failing))?;
+            found = self.first_passing(unforced(other_seeds(!is_random).chain(longer), failing))?;
         }
         if found.is_none() {
             let with_explorer = |explorer: &Explorer| Settings { explorer: *explorer, ..failing.settings.clone() };
             let explorers = Explorer::ALL.iter().filter(|it| **it != failing.settings.explorer).map(with_explorer);
             let others = explorers.map(|settings| Schedule::new(settings, failing.seed, Vec::new()));
-            found = self.first_passing(unforced(
-                others.chain(failing.settings.scenario.is_none().then_some(passed)),
-                failing,
-            ))?;
+            found = self.first_passing(unforced(others.chain(other_seeds(is_random)), failing))?;
         }
         Ok(found)
     }

@@ -157,6 +157,22 @@ async fn writer() -> io::Result<()> {
     }
 }
 
+#[tokio::test]
+async fn outlives_its_server() {
+    let server = Node::start("server", async || {
+        let listener = TcpListener::bind("0.0.0.0:7000").await.unwrap();
+        loop {
+            let mut stream = listener.accept().await.unwrap().0;
+            eprintln!("accepted {}", stream.read_u16().await.unwrap());
+        }
+    });
+    sleep(TICK).await;
+    TcpStream::connect("server:7000").await.unwrap().write_u16(7).await.unwrap();
+    sleep(TICK).await;
+    server.crash();
+    tokio::time::timeout(TICK, std::future::pending::<()>()).await.expect("nobody answers");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn scripted() {
     let store = Node::start("store", async || store().await.unwrap());

@@ -67,6 +67,20 @@ async fn a_late_writer() {
     assert!(IS_WRITTEN.load(SeqCst));
 }
 
+#[test]
+fn a_name_is_taken_twice() {
+    static SETTINGS: std::sync::RwLock<()> = std::sync::RwLock::new(());
+    let path = std::env::temp_dir().join("paste");
+    let take = || {
+        drop(SETTINGS.read());
+        let is_free = !path.is_file(); // check
+        is_free && std::fs::write(&path, "text").is_ok() // act
+    };
+    let taken = thread::scope(|scope| [scope.spawn(take), scope.spawn(take)].map(|it| it.join().unwrap()));
+    _ = std::fs::remove_file(&path);
+    assert!(taken != [true; 2]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn beside_a_signal_handler() {
     static SUM: AtomicU8 = AtomicU8::new(0);

@@ -16,8 +16,12 @@ use std::collections::{BTreeMap, BTreeSet};
 const LAST_EVENTS: usize = 12;
 /// An event that occurs more often than this is routine, such as a heartbeat. It is shown only as a cause.
 const REPETITIONS_MAX: usize = 3;
-/// Most messages that are shown of those that partitions and crashes have lost.
+/// How many of the messages that partitions and crashes have lost are shown.
 const LOSSES_MAX: usize = 4;
+/// For how many kinds of message the failing task's last receipt is shown.
+const INPUTS_MAX: usize = 6;
+/// How many equal events of one task are shown before any event that is less important.
+const COPIES_MAX: usize = 2;
 
 impl Story {
     /// The indices of the events that are worth showing, the most important first. `is_own` tells the user's code from dependencies.
@@ -26,25 +30,62 @@ impl Story {
         let (effects, causes) = self.distinct_hops();
         let to_conflicts = self.hops_to_conflicts().flat_map(Hop::events).filter(|at| !self.conflicts.contains(at));
         let (mut effects, mut announcements) = (effects.into_iter(), to_conflicts.chain(self.last_announcements()));
-        let mut losses = self.losses().into_iter();
-        // The chain of causes, the announcements and the lost messages must not crowd each other out.
+        let (mut losses, mut inputs) = (self.losses().into_iter(), self.last_inputs().into_iter());
+        // The chain of causes, the announcements, the lost messages and the inputs must not crowd each other out.
         let by_turns = std::iter::from_fn(|| {
-            let next: Vec<_> =
-                [effects.next(), announcements.next(), losses.next(), effects.next()].into_iter().flatten().collect();
-            (!next.is_empty()).then_some(next)
+            let next = [effects.next(), announcements.next(), losses.next(), inputs.next(), effects.next()];
+            Some(next.into_iter().flatten().collect::<Vec<_>>()).filter(|next| !next.is_empty())
         });
         let mut seen = BTreeSet::new();
-        (events.len().checked_sub(1).into_iter())
+        let mut highlights: Vec<_> = (events.len().checked_sub(1).into_iter())
             .chain(self.violation.as_ref().and_then(|violation| causes::rejected(events, violation)))
             .chain(self.conflicts.iter().copied())
             .chain(self.decisive())
+            .chain(self.lost_writes())
             .chain(self.first_lap())
-            .chain(by_turns.flatten())
+            .collect();
+        let mut copies = BTreeMap::<_, usize>::new();
+        // Reads of the clock give way to all other events, and so do further copies of one event, such as a heartbeat.
+        let (telling, routine): (Vec<_>, Vec<_>) = by_turns
+            .flatten()
             .chain(self.around_deviations())
             .chain(causes)
             .chain(self.last_events(is_own))
             .filter(|at| seen.insert(*at))
-            .collect()
+            .partition(|at| {
+                let Event { process, action, .. } = &events[*at];
+                let copies = copies.entry((process, action)).and_modify(|count| *count += 1).or_insert(1);
+                *copies <= COPIES_MAX && action.verb != Verb::ReadsClock
+            });
+        highlights.extend(telling.into_iter().chain(routine));
+        seen.clear();
+        highlights.retain(|at| seen.insert(*at));
+        highlights
+    }
+
+    /// The last message of each kind that the failing task has received, the latest first. These messages have shaped its state.
+    fn last_inputs(&self) -> Vec<usize> {
+        let events = &self.events;
+        let hops = self.violation.as_ref().map(|violation| causes::hops(events, violation)).unwrap_or_default();
+        let Some(end) = hops.first().map(|hop| hop.from) else { return Vec::new() };
+        let mut kinds = BTreeSet::new();
+        let is_last = |at: &usize| {
+            let Event { process, action, .. } = &events[*at];
+            *process == events[end].process && action.verb.is_receipt() && kinds.insert(action.without_numbers())
+        };
+        (0..=end).rev().filter(is_last).take(INPUTS_MAX).collect()
+    }
+
+    /// For each crash that loses writes to a store, the last of those writes.
+    fn lost_writes(&self) -> impl Iterator<Item = usize> {
+        let losses = self.events.iter().enumerate();
+        losses.filter(|(_, it)| matches!(it.action.verb, Verb::LosesWrites | Verb::TearsWrites)).filter_map(
+            |(at, loss)| {
+                let is_write =
+                    |it: &Event| matches!(it.action.verb, Verb::WritesValue | Verb::WritesUnseen | Verb::Writes);
+                self.events[..at].iter().rposition(|it| is_write(it) && it.action.object == loss.action.object)
+            },
+        )
     }
 
     /// The step that `why:` names with the event that it overtakes, and the faults with the sends and receipts of their messages.

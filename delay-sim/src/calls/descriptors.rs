@@ -7,7 +7,7 @@ use crate::{
         errno::{answer, fail},
         real_time::{nanoseconds, to_timespec},
     },
-    real::descriptor,
+    real::{descriptor, files::descriptor_path},
     scheduler::{
         Scheduler,
         node_clock::{NodeClock, deadline_after},
@@ -120,7 +120,7 @@ wrap! {
         match file_type {
             libc::S_IFSOCK | libc::S_IFIFO => _ = sim.before_socket_use(),
             // Only with a lock can others tell.
-            _ if sim.files.locks.is_held_by(fd) => sim.before_file_use(),
+            _ if sim.files.locks.is_held_by(fd) => sim.before_file_use(|| descriptor_path(fd)),
             _ => {}
         }
         sim.files.locks.close(fd);

@@ -3,7 +3,10 @@
 use super::descriptors::{Descriptor, fcntl};
 use crate::{
     machine::errno::errno,
-    real::{descriptor, files::locks::Held},
+    real::{
+        descriptor,
+        files::{descriptor_path, locks::Held, narrate_file_change},
+    },
     scheduler::Wait,
 };
 
@@ -19,7 +22,8 @@ impl Descriptor<'_> {
     /// Only `flock` has an `operation`.
     fn lock(&mut self, request: LockRequest, operation: Option<i32>, attempt: impl Fn() -> i32) -> i32 {
         let fd = self.fd;
-        self.sim.before_file_use();
+        self.sim.before_file_use(|| descriptor_path(fd));
+        narrate_file_change(self.sim.scheduler);
         let (inode, host) = (descriptor::status(fd).st_ino, self.sim.scheduler.me().host);
         self.sim.files.locks.release(fd);
         while attempt() != 0 {

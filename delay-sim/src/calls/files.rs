@@ -6,13 +6,16 @@ use crate::{
     machine::errno::{answer, errno, fail},
     real::{
         descriptor::{self, is_open},
-        files::{At, Operation, Wording, descriptor_path, narrate_sync, resolve},
+        files::{At, Operation, Wording, descriptor_path, narrate_file_change, narrate_sync, resolve},
     },
     turns::{Sim, incident::Faults},
     wire::Rule,
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
-use std::{ffi::CStr, path::Path};
+use std::{
+    ffi::CStr,
+    path::{Path, PathBuf},
+};
 
 /// `RWF_DSYNC` and `RWF_SYNC`, and `RWF_APPEND`.
 const SYNCHRONOUS_WRITE: i32 = 0x2 | 0x4;
@@ -34,7 +37,10 @@ impl Name<'_> {
         if !path.is_null() && CStr::from_ptr(path) == c"/proc/self/cgroup" {
             return fail(libc::ENOENT);
         }
-        self.sim.before_looking_at_files();
+        self.sim.before_looking_at_files(|| resolve(name));
+        if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 {
+            narrate_file_change(self.sim.scheduler);
+        }
         self.sim.crash_point(Before::FileCall);
         self.sim.files.open_file(self.sim.scheduler, &mut self.sim.devices.fault_points, name, flags, || {
             openat64::real(directory, path, flags, mode)
@@ -53,7 +59,7 @@ impl Name<'_> {
         call: impl FnOnce() -> i32,
     ) -> i32 {
         let name = self.name;
-        self.sim.before_file_change();
+        self.sim.before_file_change(|| resolve(name));
         match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
             Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), wording, call),
             Err(errno) => fail(errno),
@@ -163,7 +169,7 @@ impl Descriptor<'_> {
     fn sync(&mut self) -> i32 {
         let fd = self.fd;
         let status = descriptor::status(fd);
-        self.sim.before_sync(Some((status.st_dev, status.st_ino)));
+        self.sim.before_sync(Some((status.st_dev, status.st_ino)), || descriptor_path(fd));
         match status.st_mode & libc::S_IFMT {
             libc::S_IFREG | libc::S_IFDIR if is_open(fd) => {
                 let sync = |sim: &mut Sim| sim.sync_with((status.st_dev, status.st_ino), &descriptor_path(fd), None);
@@ -183,7 +189,7 @@ impl Descriptor<'_> {
         call: impl FnOnce(usize) -> isize,
     ) -> isize {
         let fd = self.fd;
-        self.sim.before_file_change();
+        self.sim.before_file_change(|| descriptor_path(fd));
         let is_synchronous =
             self.sim.devices.outages.disk_latency().is_some() && (flags | descriptor::flags(fd)) & libc::O_DSYNC != 0;
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
@@ -359,7 +365,12 @@ wrap! {
     }
 
     fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 {
-        sim.before_looking_at_files();
+        // std first asks with a null path whether the kernel has this call. An empty path stands for the open file `directory`.
+        sim.before_looking_at_files(|| match path.as_ref() {
+            None => PathBuf::new(),
+            Some(0) => descriptor_path(directory),
+            Some(_) => resolve((directory, path)),
+        });
         statx::real(directory, path, flags, mask, status)
     }
 
@@ -380,22 +391,22 @@ wrap! {
     }
 
     fn lseek64(sim, fd: i32, offset: i64, from: i32) -> i64 {
-        sim.before_file_use();
+        sim.before_file_use(|| descriptor_path(fd));
         lseek64::real(fd, offset, from)
     }
 
     fn chmod(sim, path: *const c_char, mode: u32) -> i32 {
-        sim.before_file_change();
+        sim.before_file_change(|| resolve((AT_FDCWD, path)));
         libc::chmod(path, mode)
     }
 
     fn fchmod(sim, fd: i32, mode: u32) -> i32 {
-        sim.before_file_change();
+        sim.before_file_change(|| descriptor_path(fd));
         libc::fchmod(fd, mode)
     }
 
     fn opendir(sim, path: *const c_char) -> *mut libc::DIR {
-        sim.before_looking_at_files();
+        sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         libc::opendir(path)
     }
 
@@ -424,7 +435,7 @@ wrap! {
     }
 
     fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize {
-        sim.before_looking_at_files();
+        sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         libc::readlink(path, buffer, length)
     }
 

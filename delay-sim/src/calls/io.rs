@@ -4,7 +4,10 @@ use super::{buffers, confined, descriptors::Descriptor, transfer::Transfer};
 use crate::{
     kernel::{Counter, Object},
     machine::errno::{answer, fail},
-    real::descriptor::{self, at_once, is_blocking},
+    real::{
+        descriptor::{self, at_once, is_blocking},
+        files::descriptor_path,
+    },
     wire::Rule,
 };
 use libc::{c_void, iovec, msghdr, sockaddr};
@@ -101,7 +104,7 @@ impl Descriptor<'_> {
         if start < 0 || !self.sim.scheduler.follows(Rule::SendfileToStreams) {
             return fail(libc::EINVAL);
         }
-        self.sim.before_file_use();
+        self.sim.before_file_use(|| descriptor_path(from));
         let mut bytes = vec![0_u8; length.min(SENDFILE_BYTES_MAX)];
         let read = libc::pread64(from, bytes.as_mut_ptr().cast(), bytes.len(), start);
         let sent = if read > 0 { self.write(&buffers::part(bytes.as_ptr().cast(), read as usize), 1) } else { read };

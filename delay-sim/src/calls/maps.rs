@@ -8,6 +8,7 @@ use crate::{
     wire::Rule,
 };
 use libc::c_void;
+use std::path::PathBuf;
 
 impl Sim {
     fn map(&mut self, address: *mut c_void, length: usize, flags: i32, fd: i32, offset: i64) -> *mut c_void {
@@ -34,11 +35,11 @@ impl Sim {
             return result;
         }
         let Some((file, start)) = self.files.mappings.position(address.addr()) else {
-            self.before_file_change();
+            self.before_file_change(PathBuf::new);
             self.files.is_not_modelled(self.scheduler, "`msync` on a map that it has not made for writing");
             return 0;
         };
-        self.before_sync(Some(file));
+        self.before_sync(Some(file), PathBuf::new);
         let path = self.files.path_of(file);
         let sync = |sim: &mut Self| sim.sync_with(file, &path, Some(start..start + length as u64));
         answer(Faults::of(self).on_disk(Call::Sync, sync).map(|()| 0))

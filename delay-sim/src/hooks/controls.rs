@@ -40,7 +40,8 @@ impl Sim {
             (Control::HasCrashed, _) => return self.files.has_deferred_crash(),
             (Control::EndWorkload, Some(host)) => return Node { sim: self, host }.end_workload(),
             (Control::Explore, _) => {
-                self.scheduler.facts.learn(Fact::SkipsSetUp, "");
+                let step = self.scheduler.limits.is_narrated.then(|| self.scheduler.steps.to_string());
+                self.scheduler.facts.set(Fact::SkipsSetUp, step.unwrap_or_default());
                 self.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
                 self.scheduler.history.log.explore_from_here();
                 self.scheduler.budgets.applicable.clear();

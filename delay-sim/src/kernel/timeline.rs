@@ -40,10 +40,15 @@ impl Timeline {
 
     /// Adds a message, and returns its index.
     pub(super) fn send(&mut self, link: Link, port: u16, bytes: &[u8], fate: Fate) -> usize {
-        let sent = self.add(Act::Send, link, "");
-        (sent.port, sent.length, sent.fate) = (port, bytes.len(), fate);
-        sent.bytes = Text::of_bytes(&bytes[..bytes.len().min(BYTES_KEPT)]);
+        let sent = self.add_bytes(Act::Send, link, bytes);
+        (sent.port, sent.fate) = (port, fate);
         self.activities.len() - 1
+    }
+
+    pub(crate) fn add_bytes(&mut self, act: Act, link: Link, bytes: &[u8]) -> &mut Activity {
+        let activity = self.add(act, link, "");
+        (activity.length, activity.bytes) = (bytes.len(), Text::of_bytes(&bytes[..bytes.len().min(BYTES_KEPT)]));
+        activity
     }
 
     /// The message with this `index` arrives at the socket `receiver`, or is lost if there is none.

@@ -5,7 +5,7 @@ use crate::{
     devices::{Devices, guards::FailurePlace},
     machine::frames,
     scheduler::Scheduler,
-    wire::{Kind, Site},
+    wire::{Act, Kind, Site},
 };
 
 /// What a narrated execution may print, and beyond that after each panic. Any other prints to no file.
@@ -47,6 +47,10 @@ impl Output {
         let written = unsafe { libc::write(fd, bytes.as_ptr().cast(), kept) };
         if let Some(offset) = offset.filter(|_| kept > 0) {
             scheduler.note(Kind::Print, Site::default(), offset + kept, String::new());
+            let host = scheduler.me().host;
+            if let Some(timeline) = scheduler.timeline() {
+                timeline.add_bytes(Act::Print, (host, host), &bytes[..kept]).site = frames::site();
+            }
         }
         if written == kept as isize { bytes.len() as isize } else { written }
     }

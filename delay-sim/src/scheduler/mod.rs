@@ -457,6 +457,7 @@ impl Scheduler {
 
     /// The processes of `host` never run again.
     pub(crate) fn stop_host(&mut self, host: usize) {
+        self.narrate_exits(host);
         for process in self.processes.iter_mut().filter(|process| process.host == host) {
             (process.has_crashed, process.has_ended) = (true, true);
         }

@@ -49,6 +49,18 @@ impl Scheduler {
         }
     }
 
+    /// Logs that the processes of `host` end in a crash, so that no report lists them as waiting.
+    pub(super) fn narrate_exits(&mut self, host: usize) {
+        let running = self.current;
+        for process in 0..self.processes.len() {
+            if self.processes[process].host == host && !self.processes[process].has_ended {
+                self.current = process;
+                self.narrate(Kind::Exits, Site::default(), 0);
+            }
+        }
+        self.current = running;
+    }
+
     /// Whether this execution may have an injected error to judge.
     pub(crate) fn follows_io_errors(&self) -> bool {
         self.budgets.allows(Fault::IoError) && !(self.schedule.deviations.is_empty() && self.schedule.sweep.is_empty())

@@ -5,35 +5,40 @@ use crate::{
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
     machine::{errno::fail, frames},
-    real::files::{Operation, Wording, descriptor_path, narrate_sync},
+    real::files::{Operation, Wording, descriptor_path, narrate_file, narrate_file_change, narrate_sync},
     wire::{FILES, Fault, Kind, Site},
 };
-use std::{ops::Range, path::Path};
+use std::{
+    ops::Range,
+    path::{Path, PathBuf},
+};
 
 impl Sim {
-    /// The step before a call on a file. One address stands for all files, so any two such calls conflict.
-    pub(crate) fn before_file_use(&mut self) {
+    /// The step before a call on the file at `path`. One address stands for all files, so any two such calls conflict.
+    pub(crate) fn before_file_use(&mut self, path: impl FnOnce() -> PathBuf) {
         self.scheduler.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.scheduler.me().is_at_file_call = false;
+        narrate_file(self.scheduler, path);
         self.touch(FILES, Use::Write);
     }
 
     /// The same for a call that changes the disk. The running node may also crash here.
-    pub(crate) fn before_file_change(&mut self) {
-        self.before_file_use();
+    pub(crate) fn before_file_change(&mut self, path: impl FnOnce() -> PathBuf) {
+        self.before_file_use(path);
+        narrate_file_change(self.scheduler);
         self.crash_point(Before::FileCall);
     }
 
     /// The same for the sync of an `inode`, or of all.
-    pub(crate) fn before_sync(&mut self, inode: Option<Inode>) {
-        self.before_file_use();
+    pub(crate) fn before_sync(&mut self, inode: Option<Inode>, path: impl FnOnce() -> PathBuf) {
+        self.before_file_use(path);
         self.crash_point(Before::Sync(inode));
     }
 
     /// The step before a read of the file `fd`. Returns the error, if the schedule lets the read fail.
     pub(crate) fn before_file_read(&mut self, fd: i32) -> Result<(), i32> {
-        self.before_looking_at_files();
+        self.before_looking_at_files(|| descriptor_path(fd));
         if self.scheduler.budgets.allows(Fault::IoError) {
             Operation::Read.may_fail(self.scheduler, &mut self.devices.fault_points, &descriptor_path(fd))
         } else {
@@ -42,8 +47,8 @@ impl Sim {
     }
 
     /// The step before a call whose result depends on what is on the disk.
-    pub(crate) fn before_looking_at_files(&mut self) {
-        self.before_file_use();
+    pub(crate) fn before_looking_at_files(&mut self, path: impl FnOnce() -> PathBuf) {
+        self.before_file_use(path);
         self.looks_at_files();
     }
 
@@ -70,7 +75,7 @@ impl Sim {
         wording: Wording<'_>,
         call: impl FnOnce() -> i32,
     ) -> i32 {
-        self.before_file_change();
+        self.before_file_change(|| path.to_owned());
         match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
             Ok(()) => self.files.change_contents(self.scheduler, path, bytes, wording, call),
             Err(errno) => fail(errno),
@@ -95,7 +100,7 @@ impl Sim {
 
     /// `sync` and `syncfs`.
     pub(crate) fn sync_all(&mut self) {
-        self.before_sync(None);
+        self.before_sync(None, PathBuf::new);
         Faults::of(self).on_disk(Call::Sync, |sim| {
             sim.files.record_stores(sim.scheduler);
             let host = sim.scheduler.disk_host();

@@ -95,7 +95,7 @@ named! {
         HasTimer = "has-timer",
         /// A `current_thread` test ran on the multi-threaded runtime.
         IsConverted = "is-converted",
-        /// The test has asked that its set-up is not explored.
+        /// The test has asked that its set-up is not explored. In a narrated execution, the text is the last step of the set-up.
         SkipsSetUp = "skips-set-up",
         /// It has more events than are kept.
         IsTooLong = "is-too-long",

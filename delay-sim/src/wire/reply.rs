@@ -92,7 +92,7 @@ named! {
         Blocks = "blocks",
         /// A call wakes threads that wait at a futex. The address is their number, which may be 0.
         Wakes = "wakes",
-        /// A thread has returned.
+        /// A thread has returned, or its node has crashed.
         Exits = "exits",
         /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
         Waits = "waits",
@@ -162,9 +162,9 @@ record! {
         connection: u32,
         /// The name of the server's protocol, with a number from the second such server on.
         server: String,
-        /// Hashes of the tables, or of the key, that a statement uses.
+        /// Hashes of the tables, or of the key, that a statement uses. A call on a file has the hash of that file here.
         topics: Addresses,
-        /// The statement is known to change nothing.
+        /// The statement or the call is known to change nothing.
         only_reads: bool,
     }
 }

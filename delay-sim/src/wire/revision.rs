@@ -112,7 +112,6 @@ impl Rule {
             | Self::SuspectedGuards => 2,
             Self::PowerCuts | Self::AllFileCalls => 3,
             Self::StrictDisk
-            | Self::PresentWording
             | Self::PathSystemCalls
             | Self::TemporaryFiles
             | Self::RequestTime
@@ -125,6 +124,7 @@ impl Rule {
             | Self::PresentValues
             | Self::HandlerEvents => 5,
             Self::Retransmission
+            | Self::PresentWording
             | Self::WholeNodes
             | Self::Lookups
             | Self::IncidentsWithoutStacks

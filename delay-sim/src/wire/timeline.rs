@@ -26,6 +26,8 @@ named! {
         Sync = "sync",
         /// A crash or a failed sync loses the change that the text names.
         Loss = "loss",
+        /// One write to stdout or stderr.
+        Print = "print",
         /// A timer fires.
         Timer = "timer",
         Start = "start",
@@ -81,7 +83,7 @@ record! {
         site: Site,
         /// As in an [`Event`](super::Event).
         stack: u32,
-        /// The number of bytes that are sent or written, and the first of those bytes.
+        /// The number of bytes that are sent, written or printed, and the first of those bytes.
         length: usize,
         bytes: Text,
         text: Text,

@@ -50,7 +50,7 @@ impl Session<'_> {
             return self.debug(&debugger, &schedule, stop.map_or(0, |at| notes[at].step as u32));
         }
         self.step(&execution, &notes, stop.unwrap_or(notes.len()))?;
-        let replayed = self.compare(&then, &schedule, &story);
+        let replayed = self.compare(&then, &schedule, &execution)?;
         let (code, words) = match replayed.outcome {
             ReplayOutcome::AsRecorded => (Code::Ok, "as recorded".to_owned()),
             ReplayOutcome::VerdictDiffers => (Code::TestFailed, format!("recorded: {}\nseen now", replayed.recorded)),

@@ -5,13 +5,14 @@ use super::{
     pasted_test::test_to_paste,
     server::print_output,
     session::{Ended, Session},
-    story::Story,
+    story::{Story, why::Why},
 };
 use crate::unchanged::settings_file;
 use delay_driver::{
     driver::{Divergence, Runner as _},
     execution::Execution,
     minimise::{Finding, Unconfirmed, confirm},
+    neighbour::Neighbour,
     races::{pair_key, pair_name},
     risk::Risk,
 };
@@ -167,16 +168,25 @@ impl Session<'_> {
         suggested(&format!("{verb} {}{flags}", quoted(&self.job.shown(trace))))
     }
 
+    /// The story of a passing `neighbour`, and why it differs from the failing `story` of this `schedule`.
+    pub(super) fn contrast<'e>(
+        &self,
+        story: &Story<'e>,
+        schedule: &Schedule,
+        neighbour: Option<&'e Neighbour>,
+    ) -> io::Result<Option<(Story<'e>, Why)>> {
+        let Some(neighbour) = neighbour else { return Ok(None) };
+        let passing = self.story(&neighbour.execution)?;
+        let why = story.why(schedule, &passing, &neighbour.schedule);
+        Ok(Some((passing, why)))
+    }
+
     /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner. The report's entry for the
     /// settings file accepts the `names`, which include those of other risks that lead to the same failure.
     fn report(&mut self, found: &Finding, names: &BTreeSet<&String>, suffix: &str) -> io::Result<()> {
         let neighbour = self.without_accepted(|it| it.driver.passing_neighbour(found))?;
         let story = self.story(&found.execution)?;
-        let passing = neighbour.as_ref().map(|it| self.story(&it.execution)).transpose()?.zip(neighbour.as_ref());
-        let passing = passing.map(|(passing, neighbour)| {
-            let why = story.why(&found.schedule, &passing, &neighbour.schedule);
-            (passing, why)
-        });
+        let passing = self.contrast(&story, &found.schedule, neighbour.as_ref())?;
         let path = self.save(&found.schedule, &story, passing.as_ref(), suffix)?;
         let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, &found.execution));
         let test = self.driver.callables().and_then(|it| test_to_paste(it, &found.schedule, &self.job.root, suffix));

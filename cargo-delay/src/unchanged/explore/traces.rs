@@ -15,13 +15,13 @@ use delay_driver::{
 use delay_formats::{
     event,
     protocol::{self, Event, PinState, ReplayOutcome, Replayed, Verdict},
-    trace::{self, Line, Trace, notes::Notes, pin, text},
+    trace::{self, Line, Trace, pin, text},
 };
 use delay_sim::wire::{Rule, Schedule, Taken};
 use std::{
-    collections::HashMap,
     env, io,
     path::{Path, PathBuf},
+    rc::Rc,
 };
 
 const REPLAY_ROWS: usize = 500;
@@ -78,22 +78,6 @@ impl Session<'_> {
         Ok(path)
     }
 
-    /// Saves the notes of a replay. A replay runs no passing schedule, so the notes of the search stay unless lines have moved.
-    fn renew_notes(&self, trace: &Trace, story: &Story<'_>) {
-        let notes = story.diagram_notes(trace, None);
-        let is_current = |old: Notes| {
-            let sources: HashMap<_, _> = old.events.iter().map(|it| ((it.step, &it.action), &it.source)).collect();
-            old.passing.is_some()
-                && notes
-                    .events
-                    .iter()
-                    .all(|it| sources.get(&(it.step, &it.action)).is_none_or(|old| **old == it.source))
-        };
-        if !Notes::load(&self.job.traces, trace).is_some_and(is_current) {
-            let _ = notes.save(&self.job.traces, trace);
-        }
-    }
-
     pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Staged)> {
         let trace = pin::load(path).map_err(io::Error::other)?;
         let incident = incident_of(&trace)?;
@@ -114,19 +98,29 @@ impl Session<'_> {
 
     pub(super) fn replay(&mut self, path: &Path) -> io::Result<Ended> {
         let (then, Staged { run: (schedule, execution), .. }) = self.load_and_run(path)?;
-        let story = self.titled_story(&execution, then.violation.first())?;
-        self.emitter.send(Event::Replayed(self.compare(&then, &schedule, &story)));
+        let replayed = self.compare(&then, &schedule, &execution)?;
+        self.emitter.send(Event::Replayed(replayed));
         print_output(&execution, self.job, ..)?;
         Ok(Ended::new(if execution.passes() { Verdict::Passed } else { Verdict::Failed }, ""))
     }
 
-    pub(super) fn compare(&self, then: &Trace, schedule: &Schedule, story: &Story<'_>) -> Replayed {
-        let now = self.trace(schedule, story);
+    /// Reports the `execution` of a `schedule`, and says how it compares with the trace `then`.
+    pub(super) fn compare(
+        &mut self,
+        then: &Trace,
+        schedule: &Schedule,
+        execution: &Rc<Execution>,
+    ) -> io::Result<Replayed> {
+        let finding = execution.failure().map(|_| Finding::new(schedule.clone(), Rc::clone(execution), ""));
+        let neighbour =
+            finding.map(|found| self.without_accepted(|it| it.driver.passing_neighbour(&found))).transpose()?;
+        let story = &self.titled_story(execution, then.violation.first())?;
+        let (now, passing) =
+            (self.trace(schedule, story), self.contrast(story, schedule, neighbour.iter().flatten().next())?);
         let (outcome, mut seen) = if story.has_title(then.violation.first(), str::to_owned) {
-            self.renew_notes(
-                if (now.steps, &now.schedule) == (then.steps, &then.schedule) { then } else { &now },
-                story,
-            );
+            let trace = if (now.steps, &now.schedule) == (then.steps, &then.schedule) { then } else { &now };
+            // `cargo delay show` works without notes, so an error does not matter.
+            let _ = story.diagram_notes(trace, passing.as_ref()).save(&self.job.traces, trace);
             (ReplayOutcome::AsRecorded, story.title())
         } else if now.schedule.len() < schedule.deviations.len() {
             (ReplayOutcome::Diverged, format!("{DIVERGED}; without them: {}", story.title()))
@@ -143,7 +137,8 @@ impl Session<'_> {
             seen = format!("{seen}\n{note}");
         }
         let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
-        Replayed { outcome, recorded, seen, report: story.report(schedule, None, REPLAY_ROWS).fit(REPLAY_ROWS) }
+        let report = story.report(schedule, passing.as_ref().map(|(_, why)| why), REPLAY_ROWS).fit(REPLAY_ROWS);
+        Ok(Replayed { outcome, recorded, seen, report })
     }
 
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {

@@ -61,6 +61,15 @@ fn check_the_report_of_a_script(project: &Project) {
     hidden.says(&["sends 5 bytes"]).does_not_say("`entry`");
 }
 
+fn check_prints_and_dead_tasks(project: &Project) {
+    let found = run(project, "", "test outlives_its_server --samples 1", None).ends_with(100).stderr;
+    let timeline =
+        ["sends <00 07> from incidents::outlives_its_server to server", "# ms server prints `accepted 7` src/"];
+    has_in_order(&found, &["when the time ran out: main", timeline[0], timeline[1], "-- server crashes"]);
+    assert!(!found.contains("waits in TcpListener::accept"), "{found}");
+    assert!(!fs::read_to_string(trace("outlives_its_server")).unwrap().contains("accepted"));
+}
+
 /// The incident of an execution, and what stands for the order and the times of its turns. The execution must have passed.
 fn course(replies: &[Reply]) -> (String, u64, u64) {
     let [.., Reply::Totals(totals), Reply::Exit(0)] = replies else { panic!("{replies:?}") };
@@ -137,6 +146,7 @@ fn an_incident_is_told_with_its_messages_and_its_pin_follows_edits() {
     let fast = project.binary().with_extension("fast");
     let _ = fs::remove_file(&fast);
     check_the_report_of_a_script(&project);
+    check_prints_and_dead_tasks(&project);
     check_the_fast_build(&project, &fast);
 
     let found = run(&project, "", "test pinned_ --samples 1000", None).ends_with(100).stderr;
@@ -144,8 +154,9 @@ fn an_incident_is_told_with_its_messages_and_its_pin_follows_edits() {
         &found,
         &["incident: # ms a partition", "b (lost)", "b sends <00 00>", "passes without the partition"],
     );
-    let request = "the test sends <00*3 07> to a on connection #";
-    has_in_order(&found, &["a dropped message or connection of a", request, "(the write fails)", request, "<00 02>"]);
+    let [request, to] = ["the test sends <00*3 07> from ", " to a on connection #"];
+    let parts = ["a dropped message or connection of a", request, to, "(the write fails)", request, to, "<00 02>"];
+    has_in_order(&found, &parts);
     for test in ["pinned_retry", "pinned_read"] {
         run(&project, "", "pin", Some(test)).ends_with(0);
     }

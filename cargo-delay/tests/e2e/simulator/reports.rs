@@ -42,6 +42,20 @@ fn schedule(outcome: &Outcome) -> Vec<String> {
 }
 
 #[test]
+fn a_race_on_a_file_names_the_calls_and_a_replay_gives_the_same_reason() {
+    let why = |text: &str| {
+        text.split("\n\n").find(|part| part.starts_with("why: ")).map(|it| it.lines().take(4).collect::<String>())
+    };
+    let [check, act] = [("Path::is_file", "check"), ("fs::write", "act")]
+        .map(|(call, line)| format!("calls {call} on `paste`, at {}", place(line)));
+    let found = explore("a_name_is_taken_twice").ends_with(100).says(&[&check, &act]).stderr;
+    let trace = Project::trace("told", "signal_hook_registry__a_name_is_taken_twice");
+    assert!(!fs::read_to_string(&trace).unwrap().contains("paste"));
+    let replayed = TOLD.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).stderr;
+    assert!(why(&found).is_some() && why(&found) == why(&replayed), "{found}\n{replayed}");
+}
+
+#[test]
 fn a_dropped_future_is_shown_at_its_await() {
     let trace = Project::trace("told", "signal_hook_registry__half_of_a_booking");
     let told = explore("half_of_a_booking --without flavor,slow-tasks").ends_with(0).says(&[

@@ -24,7 +24,7 @@ use crate::{
     },
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Act, Activity, Draw, Fact, Fault, Rule, Settings},
+    wire::{Act, Activity, Addresses, Draw, FILES, Fact, Fault, Rule, ServerExchange, Settings, mix},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
@@ -135,6 +135,32 @@ fn narrate_change<'s>(
     let activity = timeline.add(act, (call.host, call.host), &text());
     activity.site = call.site;
     Some(activity)
+}
+
+/// The running process has just taken the step before a call on the file at `path`, which may be empty.
+///
+/// A report names that file, and compares the order of the calls on it. The call counts as a read until [`narrate_file_change`].
+pub(crate) fn narrate_file(scheduler: &mut Scheduler, path: impl FnOnce() -> PathBuf) {
+    let Some(at) = file_step(scheduler) else { return };
+    let Some(name) = Some(path()).filter(|path| path.file_name().is_some()).map(|path| shown(&path)) else { return };
+    let topic = name.bytes().fold(scheduler.disk_host() as u64, |hash, byte| mix(hash, byte.into())) as u32;
+    let exchange = ServerExchange { topics: Addresses(vec![topic]), only_reads: true, ..ServerExchange::default() };
+    scheduler.history.log.exchanges.insert(at, exchange);
+    scheduler.history.log.texts.insert(at, name);
+}
+
+/// The call of [`narrate_file`] may change its file.
+pub(crate) fn narrate_file_change(scheduler: &mut Scheduler) {
+    if let Some(exchange) = file_step(scheduler).and_then(|at| scheduler.history.log.exchanges.get_mut(&at)) {
+        exchange.only_reads = false;
+    }
+}
+
+/// In a narrated execution, the index of the last entry of the log, if that is a step of the running process on a file.
+fn file_step(scheduler: &Scheduler) -> Option<usize> {
+    let entries = &scheduler.history.log.entries;
+    let last = entries.last().filter(|_| scheduler.limits.is_narrated)?;
+    ((last.process as usize, last.address) == (scheduler.current, FILES)).then(|| entries.len() - 1)
 }
 
 /// Adds the sync of one file, or of all, to the timeline of a node.

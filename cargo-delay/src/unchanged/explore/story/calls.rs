@@ -26,6 +26,8 @@ const LOCKS: [&str; 3] = ["Mutex", "RwLock", "Semaphore"];
 const TESTKIT: [&str; 2] = ["delay_testkit::", "delay_tokio::"];
 /// The crates whose combinators only pass a poll on to the crate that the user means.
 const ADAPTERS: [&str; 3] = ["futures_util", "futures_lite", "tokio_stream"];
+/// Beginnings of the directories of the packages whose macros log.
+const LOGGERS: [&str; 3] = ["tracing-0", "tracing-core-", "log-0"];
 /// Ends the name of an executor's function, which also only passes polls on.
 const BLOCK_ON: &str = "::block_on";
 
@@ -156,7 +158,15 @@ impl Call {
         let manager =
             glue.filter(|glue| is_testkit || glue.is_in("std::thread::") && !glue.is_in("std::thread::local"));
         let manager = manager.map(|glue| (Callee::Runtime, short_name(&glue.symbol.replace("scoped::", ""))));
+        // The methods of `Path` that look at files are glue, and the calls below them are private to std.
+        let of_path =
+            glue.filter(|glue| glue.is_in("std::path::")).map(|glue| (Callee::Resource, short_name(&glue.symbol)));
         let has_glue = glue.is_some();
+        // The macros of `tracing` and `log` have operations outside their crates' own functions.
+        let is_inlined_from =
+            |frame: &Frame, package| frame.inlined_line.as_ref().is_some_and(|it| it.starts_with(package));
+        let logs = glue.is_some_and(|glue| glue.is_in("tracing") && !glue.is_in("tracing::instrument::"))
+            || frames.first().is_some_and(|frame| LOGGERS.iter().any(|package| is_inlined_from(frame, package)));
         frames.retain(|frame| frame.code != Code::Glue);
         let with = |code| frames.iter().filter(move |frame| frame.code == code).cloned();
         let below: Vec<&Frame> = frames.iter().take_while(|frame| frame.code != Code::Own).map(AsRef::as_ref).collect();
@@ -168,7 +178,7 @@ impl Call {
         let symbol =
             called().find(|frame| describe(frame).is_some()).map(|frame| frame.symbol.clone()).unwrap_or_default();
         let (callee, name) =
-            manager.or_else(|| called().find_map(describe)).unwrap_or((Callee::Resource, String::new()));
+            manager.or(of_path).or_else(|| called().find_map(describe)).unwrap_or((Callee::Resource, String::new()));
         let (mut library, inner, outermost) = split_at_library(&frames[..below.len()]);
         // The outermost function of a dependency's own task says little about an operation.
         let named = if own.is_empty() {
@@ -209,6 +219,7 @@ impl Call {
             operation: below.iter().fold(0, |hash, frame| mix(hash, frame.address.into())),
             is_bookkeeping: callee == Callee::Bookkeeping
                 || is_manager
+                || logs
                 || is_foreign_atomic
                 || drops_thread_local
                 || is_counting && !reads_count

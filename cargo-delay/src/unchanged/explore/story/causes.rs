@@ -21,6 +21,7 @@ const REPETITION_COST: usize = 4;
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Object {
     Memory(usize),
+    /// A table, a key or a file.
     Topic(u32),
     Connection(u32),
 }

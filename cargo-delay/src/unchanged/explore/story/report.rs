@@ -21,7 +21,7 @@ const MESSAGE_COLUMNS_MAX: usize = 92;
 /// A longer page shows more of each message, up to this many columns.
 const PREVIEW_COLUMNS_MAX: usize = 400;
 
-/// Beside a timeline of faults, the steps of the tasks get one row in this many.
+/// Beside the timeline of a cluster, the steps of the tasks get one row in this many.
 const SCHEDULE_DIVISOR: usize = 6;
 
 impl Story<'_> {
@@ -30,11 +30,11 @@ impl Story<'_> {
         let mut page = Page::default();
         self.violation.iter().for_each(|part| page.push(&part.text, part.rank));
         self.push_waits(&mut page);
-        let is_about_faults = self.is_about_faults();
+        let is_about_hosts = self.is_about_hosts();
         self.push_timeline(
             &mut page,
-            if is_about_faults { rows * 3 / 2 } else { rows / 2 },
-            (2 * rows).min(PREVIEW_COLUMNS_MAX),
+            if is_about_hosts { rows * 3 / 2 } else { rows / 2 },
+            (3 * rows).min(PREVIEW_COLUMNS_MAX),
         );
         let (steps, taken) = (count(self.execution.totals.steps.into(), "step"), &self.execution.taken);
         let order = if self.injections().is_empty() && taken.iter().all(|it| it.effect == Effect::Delay) {
@@ -51,7 +51,7 @@ impl Story<'_> {
         self.push_schedule(
             &mut page,
             why.map_or(&[], |why| &why.failing),
-            if is_about_faults { rows / SCHEDULE_DIVISOR } else { usize::MAX },
+            if is_about_hosts { rows / SCHEDULE_DIVISOR } else { usize::MAX },
         );
         page.push_summary();
         self.push_disk(&mut page);
@@ -69,7 +69,7 @@ impl Story<'_> {
             .into_iter()
             .map(|(at, rank)| (at, self.note(&self.lines[at]), if rank < most { rank } else { NEVER_SHOWN }))
             .collect();
-        let (mut ranks, marks_races) = (HashMap::new(), !self.is_about_faults());
+        let (mut ranks, marks_races) = (HashMap::new(), !self.is_about_hosts());
         for (at, event @ Event { process, action, place, .. }, rank) in &rows {
             let line = &self.lines[*at];
             // The places in a dependency are not repeated below a row that shows them.
@@ -84,6 +84,7 @@ impl Story<'_> {
                 Row::Turn { now: None, text: format!("{process} {action}{}", at.unwrap_or_default()) }
             } else {
                 let (is_panic, mut action) = (line.event.kind == Kind::Panic, action.clone());
+                action.remark += &line.files();
                 if is_panic {
                     action.value = console::truncate_str(&action.value, MESSAGE_COLUMNS_MAX, "...").into_owned();
                 }

@@ -4,7 +4,7 @@ use super::{
     calls::Callee,
     lines::{Line, Weight},
 };
-use delay_sim::wire::{Event, Kind, SOCKETS, ServerExchange};
+use delay_sim::wire::{Event, FILES, Kind, SOCKETS, ServerExchange};
 use std::collections::{HashMap, HashSet};
 
 /// So many statements of a delayed task, before and after the delay, show which tables or keys it races for.
@@ -22,7 +22,7 @@ fn is_redis(line: &Line<'_>) -> bool {
 }
 
 fn topics<'a>(line: &'a Line<'_>) -> impl Iterator<Item = u32> + 'a {
-    line.accesses.iter().flat_map(|event| &event.exchange.topics.0).copied()
+    line.accesses.iter().filter(|it| it.address != FILES).flat_map(|event| &event.exchange.topics.0).copied()
 }
 
 /// The tables and keys that a task uses close to one of its deviations.

@@ -18,7 +18,7 @@ use delay_sim::{
     wire::{Event, Fact, Kind, MAIN},
 };
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, HashMap, HashSet},
     rc::Rc,
 };
 
@@ -85,9 +85,9 @@ impl<'a> Story<'a> {
         let is_last = self.events.last().is_some_and(|last| last.task == event.task);
         let selects = || later.iter().find(|it| !it.kind.is_operation()).is_some_and(|it| it.kind == Kind::Branch);
         let rounds = || self.events.iter().filter(|it| (it.kind, it.stack) == (Kind::Fires, event.stack)).count();
-        call.is_timeout
-            || !call.is_timer
-            || is_last && (call.callee != Callee::Runtime || selects() || rounds() >= POLLING_ROUNDS)
+        // Beside faults, a loop with a sleep is most often a workload, and the timeline says more than the waits do.
+        let polls = || rounds() >= POLLING_ROUNDS && !self.is_about_faults();
+        call.is_timeout || !call.is_timer || is_last && (call.callee != Callee::Runtime || selects() || polls())
     }
 
     /// Adds the waits, if the failure is a hang.
@@ -134,7 +134,7 @@ impl<'a> Story<'a> {
     }
 
     fn tasks_after(&self, events: &'a [Event]) -> Tasks<'a> {
-        let (mut tasks, mut steps) = (Tasks::default(), HashMap::new());
+        let (mut tasks, mut steps, mut exited) = (Tasks::default(), HashMap::new(), HashSet::new());
         for event in events {
             let task = tasks.by_name.entry(&event.task).or_default();
             // The log of a long execution lacks its end.
@@ -142,7 +142,7 @@ impl<'a> Story<'a> {
             match event.kind {
                 Kind::Poll | Kind::Resume => task.is_resumed = true,
                 Kind::End if event.task != MAIN => task.has_ended = true,
-                Kind::Exits => task.has_ended = true,
+                Kind::Exits => _ = exited.insert(&event.process),
                 Kind::Waits => {
                     task.obstacle = &event.text;
                     task.poll.extend(is_news.then_some(event));
@@ -167,9 +167,8 @@ impl<'a> Story<'a> {
             events.iter().rev().take_while(|it| it.kind == Kind::Waits).any(|it| it.process == *process)
         };
         let has_list = events.last().is_some_and(|event| event.kind == Kind::Waits);
-        tasks
-            .by_name
-            .retain(|_, task| !task.has_ended && task.poll.last().is_some_and(|it| !has_list || is_alive(&it.process)));
+        let is_waiting = |it: &&Event| !exited.contains(&it.process) && (!has_list || is_alive(&it.process));
+        tasks.by_name.retain(|_, task| !task.has_ended && task.poll.last().is_some_and(is_waiting));
         tasks
     }
 
@@ -226,7 +225,7 @@ impl<'a> Story<'a> {
         }
         let at = place(&self.names, own.clone(), Within::deepest(call).as_slice()).map(|it| format!(" at {it}"));
         let mut rows = vec![names.join(" and ") + &at.unwrap_or_default()];
-        let joins = at_line().rev().filter(|(_, call)| call.is_of("JoinHandle"));
+        let joins = at_line().rev().filter(|(_, call)| call.is_of("JoinHandle") && !call.is_drop);
         let mut joined = joins.filter_map(|(it, _)| tasks.by_waker.get(&it.address).copied());
         rows.extend(
             joined

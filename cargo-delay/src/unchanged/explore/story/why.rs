@@ -13,7 +13,7 @@ use super::{
     timeline::fault_name,
 };
 use delay_formats::report::Row;
-use delay_sim::wire::{Effect, Event, Fact, Injection, Kind, SOCKETS, Schedule};
+use delay_sim::wire::{Effect, Event, FILES, Fact, Injection, Kind, SOCKETS, Schedule};
 use std::collections::{HashMap, HashSet};
 
 /// An access is compared with at most this many earlier ones to the same object.
@@ -40,6 +40,7 @@ enum Level {
     OtherTask,
     Dependency,
     Direct,
+    /// A statement for a server, or a call on a file.
     Statement,
 }
 
@@ -98,6 +99,7 @@ impl<'a> Story<'a> {
             }
             [] if has_order
                 && has_seed
+                && self.execution.timeline.is_empty()
                 && other.deviations.len() == schedule.deviations.len() + 1
                 && let Some(delay) = passing.lines.iter().rfind(|line| line.event.kind == Kind::Deviation) =>
             {
@@ -109,6 +111,8 @@ impl<'a> Story<'a> {
                     comparison.swap(Level::OtherTask).or_else(|| comparison.divergence()),
                 )
             }
+            // In a cluster, another seed or explorer changes almost everything, so no single difference is the cause.
+            _ if !self.execution.timeline.is_empty() => return Why::default(),
             _ if has_order && other.deviations.is_empty() && !other.settings.explorer.is_random() => {
                 // The seed also changes each `select!` that does not matter.
                 let difference = comparison.divergence().filter(|_| !self.execution.has(Fact::Selects));
@@ -119,9 +123,15 @@ impl<'a> Story<'a> {
                 None => return Why::default(),
             },
         };
-        let mut why = difference.unwrap_or_default();
+        let is_in_set_up = |at: &usize| self.lines[*at].event.step <= self.set_up();
+        let mut why = difference.filter(|why| !why.failing.iter().any(is_in_set_up)).unwrap_or_default();
         why.rows.insert(0, Row::sentence("why: ", format!("the test passes {condition}")));
         why
+    }
+
+    /// The last step before `explore_from_here`, or 0.
+    fn set_up(&self) -> u32 {
+        self.execution.facts.get(&Fact::SkipsSetUp).and_then(|step| step.parse().ok()).unwrap_or(0)
     }
 
     /// What another seed changes in this test.
@@ -151,7 +161,7 @@ impl<'a> Story<'a> {
     fn level(&self, access: &Event) -> Level {
         let call = self.calls.of(access);
         match call.callee {
-            _ if access.exchange.connection > 0 => Level::Statement,
+            _ if access.exchange.connection > 0 || access.address == FILES => Level::Statement,
             _ if call.own.is_empty() => Level::OtherTask,
             Callee::Resource | Callee::Lock => Level::Direct,
             _ => Level::Dependency,
@@ -168,7 +178,7 @@ impl<'a> Story<'a> {
             kind if kind.is_operation() && !line.drops_future => {
                 let name = if call.name.is_empty() { &line.text } else { &call.name };
                 (
-                    format!("calls {}", self.placed(name, line)),
+                    format!("calls {}{}", self.placed(name, line), line.files()),
                     place(&self.names, first_line(&call.own), Within::of(event, &call).as_slice()),
                 )
             }
@@ -227,14 +237,19 @@ impl<'a> Comparison<'_, 'a> {
         let passing: HashMap<_, _> =
             passing.map(|(position, (identity, (_, line)))| (identity, (position, line))).collect();
         let (mut uses, mut best) = (HashMap::<Object, Vec<(Located<'_>, bool, (usize, usize))>>::new(), None);
+        let task = |(_, line): Located<'_>| self.failing.lines[line].task;
+        let from = self.from.max(self.failing.set_up() + 1);
         for (identity, second @ (event, _)) in self.failing.accesses() {
-            let Some(there) = passing.get(&identity).copied().filter(|_| event.step >= self.from) else { continue };
-            for (object, changes) in objects(event) {
+            let Some(there) = passing.get(&identity).copied().filter(|_| event.step >= from) else { continue };
+            // A read lock changes the word of its lock, but the order of two readers does not matter.
+            let call = self.failing.calls.of(event);
+            let is_reader = call.is_of("ReadGuard") || call.is_of("RwLock") && call.method().contains("read");
+            for (object, changes) in objects(event).map(|(object, changes)| (object, changes && !is_reader)) {
                 if matches!(object, Object::Connection(_) | Object::Memory(..=SOCKETS)) {
                     continue;
                 }
                 let earlier = uses.entry(object).or_default();
-                let rivals = earlier.iter().rev().take(RIVALS_MAX).filter(|(it, ..)| it.1 != second.1);
+                let rivals = earlier.iter().rev().take(RIVALS_MAX).filter(|(it, ..)| task(*it) != task(second));
                 let swapped = rivals.filter(|(_, has_changed, other)| (changes || *has_changed) && *other > there);
                 // A read that sees another value says more than the order of two writes.
                 if let Some((first, _, other)) = swapped.min_by_key(|(_, has_changed, _)| *has_changed)

@@ -1,7 +1,10 @@
 //! Tells what the hosts of an execution have sent and written, and which faults they have met, in virtual time.
 
-mod preview;
+mod differences;
+mod payload;
+mod ranks;
 mod rows;
+mod senders;
 mod sentences;
 
 use super::{
@@ -9,19 +12,27 @@ use super::{
     page::Page,
     places::{Within, first_line},
 };
+use crate::unchanged::explore::names::Frame;
 use delay_formats::{
     event::{Event, FAULTS, Mark, Verb},
     numbers::count,
     report,
 };
-use delay_sim::wire::{Act, Activity, Effect, Fate, Injection, Kind, MILLISECOND};
+use delay_sim::wire::{Act, Activity, Effect, Fate, Injection, Kind, MILLISECOND, Site};
 use rows::{Row, is_turning_point};
+use senders::Senders;
 use sentences::Wording;
 pub(crate) use sentences::fault_name;
-use std::collections::HashSet;
+use std::{
+    collections::{HashMap, HashSet},
+    rc::Rc,
+};
 
 /// How much of a message a diagram shows.
 pub(super) const DIAGRAM_COLUMNS: usize = 80;
+
+/// A report marks the place of this many or more consecutive rows that it leaves out.
+const GAP_ROWS_MIN: usize = 8;
 
 /// The most rows in a trace or a diagram, and the most activities of each row.
 const SAVED_ROWS_MAX: usize = 150;
@@ -35,10 +46,14 @@ impl<'a> Story<'a> {
         &all[..end.map_or(all.len(), |at| at + 1)]
     }
 
-    /// Whether the timeline says more than the steps of the tasks do, because the execution has faults and no other deviations.
+    /// Whether the timeline says more than the steps of the tasks do, because the execution has no deviations but faults.
+    pub(super) fn is_about_hosts(&self) -> bool {
+        !self.activities().is_empty() && self.execution.taken.iter().all(|it| it.effect == Effect::Fault)
+    }
+
+    /// The same, and the execution has a fault.
     pub(super) fn is_about_faults(&self) -> bool {
-        self.activities().iter().any(Activity::is_disruption)
-            && self.execution.taken.iter().all(|it| it.effect == Effect::Fault)
+        self.is_about_hosts() && self.activities().iter().any(Activity::is_disruption)
     }
 
     /// Whether a node has crashed, or the network has had an outage.
@@ -54,12 +69,19 @@ impl<'a> Story<'a> {
         (!crashes.is_empty()).then(|| super::listed(&crashes))
     }
 
-    fn rows(&self) -> Vec<Row<'a>> {
+    /// The rows with their ranks. Only a report has `prints`, so that no trace depends on them.
+    fn rows(&self, prints: bool) -> Vec<Row<'a>> {
         let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
-        let (mut closed, mut last_deviation) = (HashSet::new(), None);
+        let (mut closed, mut last_deviation, mut last_panic) = (HashSet::new(), None, None);
         let panic = self.events.last().filter(|it| it.kind == Kind::Panic);
         let (message, mut last_send) = (panic.map(|it| self.execution.panic_text(it).1).unwrap_or_default(), None);
-        rows::rows(self.activities(), &message, |it| match it.act {
+        ranks::ranked(self.activities(), &message, |it| match it.act {
+            Act::Panic => {
+                last_panic = Some(it.step);
+                true
+            }
+            // The messages of panics and of the test harness are not the program's prints.
+            Act::Print => prints && last_panic != Some(it.step) && (it.host != 0 || it.site.own != 0),
             Act::Send => {
                 last_send = Some((it.host, it.connection, it.time));
                 true
@@ -84,26 +106,42 @@ impl<'a> Story<'a> {
         })
     }
 
+    /// The user's frames of an `activity`, or those of a dependency if it has none.
+    fn frames(&self, activity: &Activity) -> Vec<Rc<Frame>> {
+        let call = self.calls.at(activity.stack, activity.site, false);
+        if call.own.is_empty() { call.library.clone() } else { call.own.clone() }
+    }
+
+    /// The frame that has sent or written each message and record, by its stack and site.
+    fn senders(&self) -> HashMap<(u32, Site), Rc<Frame>> {
+        let writes = self.activities().iter().filter(|it| matches!(it.act, Act::Send | Act::Write));
+        let writes: HashMap<_, _> = writes.map(|it| ((it.stack, it.site), it)).collect();
+        let mut senders = Senders::default();
+        writes.values().for_each(|it| senders.add(&self.frames(it)));
+        writes.into_iter().filter_map(|(key, it)| Some((key, senders.of(&self.frames(it))?))).collect()
+    }
+
     /// The user's line, or else the line in a dependency.
-    fn activity_place(&self, activity: &Activity) -> Option<String> {
+    fn activity_place(&self, activity: &Activity, wording: &Wording<'_>) -> Option<String> {
         let call = self.calls.at(activity.stack, activity.site, false);
         let in_library =
             || Within::deepest(&call).filter(|_| activity.act == Act::Panic).map(|it| it.line().to_owned());
-        first_line(&call.own).or_else(in_library)
+        wording.sender(activity).and_then(|it| it.line.clone()).or_else(|| first_line(&call.own)).or_else(in_library)
     }
 
     /// A second line in the same file is shown by its number.
-    fn row_place(&self, row: &Row<'_>) -> String {
-        let [first, last] = [0, row.parts.len() - 1].map(|at| self.activity_place(row.parts[at]).unwrap_or_default());
+    fn row_place(&self, row: &Row<'_>, wording: &Wording<'_>) -> String {
+        let [first, last] =
+            [0, row.parts.len() - 1].map(|at| self.activity_place(row.parts[at], wording).unwrap_or_default());
         match last.rsplit_once(':').filter(|_| first != last) {
             Some((file, line)) if first.starts_with(file) => format!("{first}, {line}"),
             _ => first,
         }
     }
 
-    /// Adds the faults of the incident, and about the `most` telling rows. Each shows so many `columns` of its bytes.
+    /// Adds the faults of the incident, and the `most` telling rows. Each shows so many `columns` of its bytes.
     pub(super) fn push_timeline(&self, page: &mut Page, most: usize, columns: usize) {
-        let (rows, wording) = (self.rows(), Wording::new(self.execution, self.shows_bytes.then_some(columns)));
+        let rows = self.rows(self.shows_bytes);
         let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
         let (mut lines, faults) = (Vec::new(), self.injections());
         lines.extend(faults.first().into_iter().flat_map(|_| [report::Row::BLANK, report::Row::verbatim("incident:")]));
@@ -111,14 +149,19 @@ impl<'a> Story<'a> {
             let text = fault_name(fault) + &sentences::duration(fault, self.activities(), end);
             lines.push(report::Row::Turn { now: Some(fault.at * MILLISECOND), text });
         }
-        lines.extend([report::Row::BLANK, report::Row::verbatim("timeline, in virtual time:")]);
-        let runs = |limit: usize| rows.chunk_by(move |a, b| a.rank >= limit && b.rank >= limit);
-        let limit = (0..=most).rfind(|limit| runs(*limit).count() <= most).unwrap_or(0);
-        lines.extend(runs(limit).map(|run| {
+        let heading = match rows.len() {
+            all if all > most => format!("timeline, in virtual time ({most} of {}):", count(all as u64, "row")),
+            _ => "timeline, in virtual time:".to_owned(),
+        };
+        lines.extend([report::Row::BLANK, report::Row::verbatim(heading)]);
+        let shown = rows.iter().filter(|row| row.rank < most);
+        let wording = Wording::new(self.execution, self.senders(), shown, self.shows_bytes.then_some(columns));
+        let runs = rows.chunk_by(|a, b| a.rank >= most && b.rank >= most);
+        lines.extend(runs.filter(|run| run[0].rank < most || run.len() >= GAP_ROWS_MIN).map(|run| {
             let [row] = run else {
                 return report::Row::Aside(format!("({} left out)", count(run.len() as u64, "row")));
             };
-            let (first, text, place) = (row.parts[0], wording.row(row), self.row_place(row));
+            let (first, text, place) = (row.parts[0], wording.row(row), self.row_place(row, &wording));
             let (now, place) = (first.time * MILLISECOND, Some(place).filter(|place| !place.is_empty()));
             if is_turning_point(first) {
                 return report::Row::Turn {
@@ -147,9 +190,10 @@ impl<'a> Story<'a> {
 
     /// The most telling activities as events, for a diagram or a trace. Without `columns` they hold no bytes.
     pub(super) fn timeline_notes(&self, columns: Option<usize>) -> Vec<Event> {
-        let (all, wording) = (self.activities(), Wording::new(self.execution, columns.filter(|_| self.shows_bytes)));
-        let rows = self.rows().into_iter().filter(|row| row.rank < SAVED_ROWS_MAX);
-        let saved: HashSet<_> = rows.flat_map(|row| row.parts.into_iter().take(SAVED_PARTS_MAX)).collect();
+        let (all, mut rows) = (self.activities(), self.rows(false));
+        rows.retain(|row| row.rank < SAVED_ROWS_MAX);
+        let wording = Wording::new(self.execution, self.senders(), &rows, columns.filter(|_| self.shows_bytes));
+        let saved: HashSet<_> = rows.into_iter().flat_map(|row| row.parts.into_iter().take(SAVED_PARTS_MAX)).collect();
         let mut notes = Vec::new();
         for activity in all {
             let sent = if activity.act == Act::Receive { &all[activity.source] } else { activity };
@@ -158,7 +202,7 @@ impl<'a> Story<'a> {
             }
             let (host, peer, time) = (wording.host(activity), &wording.hosts[activity.peer], sent.time);
             let value = format!("{} (at {time} ms)", wording.payload(&[sent]));
-            let sentence = || Verb::Other.with(format!("{} (at {time} ms)", wording.parts(&[activity])));
+            let sentence = || Verb::Other.with(format!("{} (at {time} ms)", wording.parts(&[activity], true)));
             let (process, action) = match activity.act {
                 Act::Send => (host, Verb::Sends.with(&value).on(peer)),
                 Act::Receive => (host, Verb::Receives.with(&value).on(peer)),
@@ -166,7 +210,7 @@ impl<'a> Story<'a> {
                 _ if is_turning_point(activity) => (FAULTS, sentence()),
                 _ => (host, sentence()),
             };
-            let place = self.activity_place(activity);
+            let place = self.activity_place(activity, &wording);
             let source = place.as_ref().and_then(|place| Some(format!("{place}: {}", self.names.source(place)?)));
             let (step, sent, mark) =
                 (activity.step.into(), Some(sent.step.into()), (activity.act == Act::Loss).then_some(Mark::Fault));

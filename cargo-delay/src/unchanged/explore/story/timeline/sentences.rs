@@ -1,12 +1,17 @@
 //! The words for the rows of a timeline, and for the faults of an incident.
 
 use super::{
-    preview::preview,
-    rows::{Row, continues},
+    differences::Fields,
+    payload::Payload,
+    rows::{Row, continues, is_sync_of},
 };
+use crate::unchanged::{code_map::short_name, explore::names::Frame};
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Act, Activity, Disruption, Effect, Fate, Injection};
-use std::collections::{BTreeMap, HashMap};
+use delay_sim::wire::{Act, Activity, Disruption, Effect, Fate, Injection, Site};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    rc::Rc,
+};
 
 /// A list names at most this many hosts.
 const NAMES_MAX: usize = 5;
@@ -62,52 +67,82 @@ pub(super) struct Wording<'a> {
     columns: Option<usize>,
     /// The numbers of the connections of the test's host, from 1. Only these numbers tell the test's clients apart.
     connections: HashMap<usize, usize>,
+    /// The frame that has sent or written each message and record, by its stack and site.
+    senders: HashMap<(u32, Site), Rc<Frame>>,
+    /// The fields of the payloads that are shown.
+    neighbours: Fields,
+    /// The messages that their receivers have read.
+    read: HashSet<&'a Activity>,
+    /// The time of the last row.
+    end: u64,
 }
 
 impl<'a> Wording<'a> {
-    pub(super) fn new(execution: &'a Execution, columns: Option<usize>) -> Self {
-        let mut connections = HashMap::new();
+    pub(super) fn new<'r>(
+        execution: &'a Execution,
+        senders: HashMap<(u32, Site), Rc<Frame>>,
+        shown: impl IntoIterator<Item = &'r Row<'r>>,
+        columns: Option<usize>,
+    ) -> Self {
+        let (mut connections, mut neighbours) = (HashMap::new(), Fields::default());
         for activity in execution.timeline.iter().filter(|it| it.connection > 0 && (it.host == 0 || it.peer == 0)) {
             let next = connections.len() + 1;
             connections.entry(activity.connection).or_insert(next);
         }
-        Self { execution, hosts: execution.hosts(), columns, connections }
+        let mut end = 0;
+        for row in shown {
+            end = row.parts[0].time;
+            neighbours.add(&Payload::of(&row.message(&execution.timeline)));
+        }
+        let receipts = execution.timeline.iter().filter(|it| it.act == Act::Receive);
+        let read = receipts.map(|it| &execution.timeline[it.source]).collect();
+        Self { execution, hosts: execution.hosts(), columns, connections, senders, neighbours, read, end }
+    }
+
+    pub(super) fn sender(&self, activity: &Activity) -> Option<&Frame> {
+        let sender = self.senders.get(&(activity.stack, activity.site));
+        sender.filter(|_| matches!(activity.act, Act::Send | Act::Write)).map(AsRef::as_ref)
     }
 
     pub(super) fn host(&self, activity: &Activity) -> &str {
         &self.hosts[activity.host]
     }
 
-    fn peer(&self, activity: &Activity) -> String {
+    /// The host at the other end. `is_numbered` adds the number of a connection of the test's host.
+    fn peer(&self, activity: &Activity, is_numbered: bool) -> String {
         let Activity { host, peer, port, connection, .. } = activity;
         let name = if host == peer { format!("port {port}") } else { self.hosts[*peer].clone() };
-        match self.connections.get(connection).filter(|_| self.connections.len() > 1) {
+        match self.connections.get(connection).filter(|_| is_numbered && self.connections.len() > 1) {
             Some(number) => format!("{name} on connection {number}"),
             None => name,
         }
     }
 
-    /// The bytes of some consecutive writes.
+    /// The bytes of some consecutive writes. Binary data also gets the name of the function that has written it.
     pub(super) fn payload(&self, parts: &[&Activity]) -> String {
-        let (mut bytes, mut length) = (Vec::new(), 0);
-        for part in parts {
-            if bytes.len() == length {
-                bytes.extend(part.bytes.to_bytes());
-            }
-            length += part.length;
-        }
-        match self.columns {
-            Some(columns) if length > 0 => preview(&bytes, length, columns),
-            _ => format!("{length} {}", if length == 1 { "byte" } else { "bytes" }),
+        let (payload, length) = (Payload::of(parts), parts.iter().map(|it| it.length).sum::<usize>());
+        let Some(columns) = self.columns.filter(|_| length > 0) else {
+            return format!("{length} {}", if length == 1 { "byte" } else { "bytes" });
+        };
+        let preview = self.neighbours.preview(&payload, columns);
+        match self.sender(parts[0]).filter(|it| payload.is_binary && length > 1 && !it.symbol.is_empty()) {
+            Some(sender) => format!("{preview} from {}", short_name(&sender.symbol)),
+            None => preview,
         }
     }
 
     /// The receivers of the `copies` of a message, each with what has become of its copy unless that has arrived at once.
-    fn receivers(&self, copies: &[&Activity]) -> String {
+    fn receivers(&self, copies: &[&Activity], is_numbered: bool) -> String {
         let mut groups = BTreeMap::<_, Vec<&Activity>>::new();
+        let is_unread = |it: &Activity| {
+            (it.act, it.fate) == (Act::Send, Fate::Arrived) && it.arrival < self.end && !self.read.contains(it)
+        };
         for copy in copies {
             let arrival = if copies.len() > NAMES_MAX { 0 } else { copy.arrival };
-            groups.entry((copy.fate != Fate::Arrived, copy.fate, copy.is_held, arrival)).or_default().push(copy);
+            groups
+                .entry((copy.fate != Fate::Arrived, copy.fate, copy.is_held, arrival, is_unread(copy)))
+                .or_default()
+                .push(copy);
         }
         let describe = |group: Vec<&Activity>| {
             let (first, last) = (group[0], group.iter().map(|it| it.arrival).max().unwrap_or(0));
@@ -127,7 +162,9 @@ impl<'a> Wording<'a> {
                 (Fate::Lost, _) => " (lost)".to_owned(),
                 (Fate::Unsent, _) => " (the write fails)".to_owned(),
             };
-            names(&group.iter().map(|it| self.peer(it)).collect::<Vec<_>>()) + &fate
+            names(&group.iter().map(|it| self.peer(it, is_numbered)).collect::<Vec<_>>())
+                + &fate
+                + if is_unread(first) { " (never fully read)" } else { "" }
         };
         groups.into_values().map(describe).collect::<Vec<_>>().join(" and to ")
     }
@@ -142,12 +179,21 @@ impl<'a> Wording<'a> {
         match change.fate {
             Fate::Lost => text + " (not synced, and lost later)",
             _ if is_synced => text + " and syncs",
-            _ => text,
+            _ if change.act != Act::Write => text,
+            _ => {
+                let mut syncs = self.execution.timeline.iter().filter(|it| is_sync_of(it, change)).peekable();
+                // A program that never syncs this file needs no remark on each write.
+                match (syncs.peek().is_some(), syncs.find(|it| it.step > change.step)) {
+                    (_, Some(sync)) if sync.time <= self.end => format!("{text} (synced at {} ms)", sync.time),
+                    (true, _) => text + " (not synced yet)",
+                    (false, _) => text,
+                }
+            }
         }
     }
 
     /// The sentence for the `parts` of a row. Only that of a turning point has a subject.
-    pub(super) fn parts(&self, parts: &[&Activity]) -> String {
+    pub(super) fn parts(&self, parts: &[&Activity], is_numbered: bool) -> String {
         let (first, last) = (parts[0], parts[parts.len() - 1]);
         let (host, text) = (self.host(first), &first.text.0);
         let is_fault = || {
@@ -156,19 +202,22 @@ impl<'a> Wording<'a> {
         };
         match first.act {
             Act::Send if continues(first, last) => {
-                format!("sends {} to {}", self.payload(parts), self.receivers(&[last]))
+                format!("sends {} to {}", self.payload(parts), self.receivers(&[last], is_numbered))
             }
-            Act::Send => format!("sends {} to {}", self.payload(&[first]), self.receivers(parts)),
+            Act::Send => format!("sends {} to {}", self.payload(&[first]), self.receivers(parts, is_numbered)),
             Act::Receive => {
                 let sent = &self.execution.timeline[first.source];
                 format!("reads {}, which {} sent at {} ms", self.payload(&[sent]), self.host(sent), sent.time)
             }
-            Act::Close => format!("hangs up on {}", self.receivers(parts)),
-            Act::Failure => format!("{text} {}", names(&parts.iter().map(|it| self.peer(it)).collect::<Vec<_>>())),
+            Act::Close => format!("hangs up on {}", self.receivers(parts, is_numbered)),
+            Act::Failure => {
+                format!("{text} {}", names(&parts.iter().map(|it| self.peer(it, is_numbered)).collect::<Vec<_>>()))
+            }
             Act::Write | Act::Change => self.change(first, last.act == Act::Sync),
             Act::Sync => format!("syncs {}", names(&parts.iter().map(|it| it.text.0.clone()).collect::<Vec<_>>())),
             Act::Loss if parts.len() > 1 => format!("loses {} unsynced changes, wholly or in part", parts.len()),
             Act::Loss => format!("loses {text}"),
+            Act::Print => format!("prints {}", self.payload(parts)),
             Act::Timer => "has a call time out".to_owned(),
             Act::Start => format!("{host} starts again"),
             Act::Explore => "the set-up ends".to_owned(),
@@ -183,8 +232,7 @@ impl<'a> Wording<'a> {
     pub(super) fn row(&self, Row { parts, repeats, .. }: &Row<'_>) -> String {
         // A row that stands for several connections names none of them.
         let has_one_connection = repeats.iter().all(|it| it.connection == parts[0].connection);
-        let unnumbered = || Self { hosts: self.hosts.clone(), connections: HashMap::new(), ..*self }.parts(parts);
-        let text = if has_one_connection { self.parts(parts) } else { unnumbered() };
+        let text = self.parts(parts, has_one_connection);
         match repeats[..] {
             [] => text,
             [Activity { time, .. }] => format!("{text}; again at {time} ms"),
