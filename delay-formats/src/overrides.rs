@@ -92,6 +92,13 @@ settings! {
     beyond_bound: String = "DELAY_BEYOND_BOUND", |text| word(text, &BEYOND_BOUND);
 }
 
+impl Overrides {
+    /// Whether `text` is an allowed value for the variable of this `name`.
+    pub fn is_valid(name: &str, text: &str) -> bool {
+        Self::default().or_variables(|other| (other == name).then(|| text.to_owned())).is_ok()
+    }
+}
+
 /// The variables that replay a trace instead of overriding a setting.
 pub const REPLAY_ENV: &str = "DELAY_REPLAY";
 /// See [`REPLAY_ENV`].

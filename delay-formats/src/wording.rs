@@ -17,7 +17,7 @@ pub fn shown(sentence: String) -> String {
     if *IS_REWORDED {
         // The length stays the same, so that a report has room for the same rows.
         let rotate =
-            |it: char| if it.is_ascii_lowercase() { char::from(b'a' + (it as u8 - b'a' + 13) % 26) } else { it };
+            |it: char| if it.is_ascii_lowercase() { char::from(b'a' + (it as u8 - b'a' + 7) % 26) } else { it };
         return sentence.chars().map(rotate).collect();
     }
     sentence

@@ -38,7 +38,9 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     let file = SettingsFile::load(&workspace)?;
     file.select_kinds(&mut arguments.cargo);
     let arguments @ TestArgs { search, unchanged, runner, export, cargo, .. } = &arguments;
-    let variable = |name: &str| workspace.config.variable(name)?.into_string().ok();
+    // An invalid variable is an error only for the tests that use it, and those tests report it.
+    let variable =
+        |name: &str| workspace.config.variable(name)?.into_string().ok().filter(|text| Overrides::is_valid(name, text));
     let settings = &search.overrides().or_variables(variable).map_err(|error| Error::Usage(error.to_string()))?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
     if cargo.is_unchanged() {

@@ -468,7 +468,8 @@ mod tests {
         Event::Pin(Pin { name: "ring__elects@0f".into(), state, path: "ex/delay-snapshots/a.snap.new".into() })
     }
 
-    const REPORT: &str = "two leaders\n  1  a  sends Vote to b\n  2  b  receives Vote\ndelays 1, explorer rtc\n";
+    const REPORT: &str = "two leaders\n  1  a  sends Vote to b\n  2  b  receives Vote\ndelays 1, explorer rtc\n\
+                          replay with: cargo delay replay a.snap\n";
 
     /// One run of each kind, as an event stream would make it.
     fn runs() -> Vec<TestRun> {
@@ -478,7 +479,7 @@ mod tests {
         let note = Event::Note { text: "resumes the saved search c".to_owned() };
         let found = || finding("two leaders", REPORT);
         let printed = TestRun {
-            output: format!("running 1 test\n{REPORT}thread panicked\n"),
+            output: "running 1 test\nthread panicked\n".to_owned(),
             ..run(vec![found(), pin(PinState::Pending), finished(Verdict::Failed)], exit_101())
         };
         vec![
@@ -524,8 +525,9 @@ mod tests {
             let [merged, cut] = ["ops are merged", "3 cut"].map(|text| LimitKind::Remark.of(text));
             for limits in [vec![], vec![merged.clone()], vec![LimitKind::Warning.of("no choice"), cut, merged]] {
                 let mut run = run(vec![finished(Verdict::Passed)], End::Success);
-                run.story.finished.as_mut().unwrap().summary =
-                    Some(coverage::Summary { limits, .."40 states".to_owned().into() });
+                let finished = run.story.finished.as_mut().unwrap();
+                finished.summary = Some(coverage::Summary { limits, .."40 states".to_owned().into() });
+                finished.executions = 1;
                 terminal.ended(&tests[0], &run)?;
             }
             terminal.running(&format!("bound 2, 9s left, {}", "長い".repeat(40)))?;

@@ -454,7 +454,7 @@ pub(crate) mod tests {
         assert_eq!(good.status(), Status::Passed);
         let place = directory.path().canonicalize().unwrap();
         let printed = format!(
-            "{{\"version\":9,\"command\":\"test\",\"overrides\":{{}}}}\n--exact good --nocapture\n{}\n",
+            "{{\"version\":9,\"command\":\"test\",\"overrides\":{{}}}}--exact good --nocapture\n{}\n",
             place.display()
         );
         assert_eq!(good.output, printed);

@@ -420,7 +420,7 @@ pub(crate) mod tests {
         let started = r#"{"seq":0,"type":"started","version":9,"test":"t","file":"f","line":1}"#;
         let warning = r#"{"seq":2,"type":"warning","text":"w"}"#;
         assert_eq!(broken(&[started, warning]), "event 1 of the test is missing: 2 came instead");
-        assert!(broken(&[started, "oops"]).starts_with("not an event of protocol version 9"));
+        assert!(broken(&[started, "oops"]).starts_with("an event of the test is malformed"));
         assert!(broken(&[started, &started.replace(":0", ":1")]).starts_with("event 1 of the test is not what"));
         assert!(broken(&[&warning.replace(":2", ":0")]).starts_with("event 0 of the test is not what"));
     }

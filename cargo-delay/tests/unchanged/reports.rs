@@ -73,8 +73,8 @@ fn a_name_is_taken_twice() {
     let path = std::env::temp_dir().join("paste");
     let take = || {
         drop(SETTINGS.read());
-        let is_free = !path.is_file(); // check
-        is_free && std::fs::write(&path, "text").is_ok() // act
+        let is_free = !path.is_file(); // looks
+        is_free && std::fs::write(&path, "text").is_ok() // takes the name
     };
     let taken = thread::scope(|scope| [scope.spawn(take), scope.spawn(take)].map(|it| it.join().unwrap()));
     _ = std::fs::remove_file(&path);

@@ -118,7 +118,7 @@ impl<T: Stored> Asking<T> {
         if recording {
             let action = handle.action(access, value.as_ref(), &values);
             backend::within_if(handle.execution, |context| {
-                context.record(site, |it| action.on(it.labels.store(store)))
+                context.record(site, |it| action.on(it.labels.store(store)));
             });
         }
         if let (Answer::Sent(message), Some(value)) = (seen, value.take()) {

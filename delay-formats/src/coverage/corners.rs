@@ -89,12 +89,17 @@ impl Corner {
         1 << self as u32
     }
 
-    /// Whether its line is a warning, says what was not searched, or speaks for itself.
+    /// The kind of limit that this corner puts on a result, which decides the label before its line.
     const fn kind(self) -> LimitKind {
         match self {
             Self::StillHeld => LimitKind::Warning,
-            Self::Unwatched | Self::Unhooked | Self::Lasting | Self::Unsteady | Self::Unfamiliar => LimitKind::Remark,
-            Self::NoReturn | Self::LongBody => LimitKind::Remark,
+            Self::Unwatched
+            | Self::Unhooked
+            | Self::Lasting
+            | Self::Unsteady
+            | Self::Unfamiliar
+            | Self::NoReturn
+            | Self::LongBody => LimitKind::Remark,
             _ => LimitKind::StillOpen,
         }
     }

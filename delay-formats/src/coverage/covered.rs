@@ -91,9 +91,10 @@ pub struct FaultReach {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LongWait {
-    /// Its length.
+    /// The length of the wait.
     pub nanos: u64,
-    /// Its file and line; none for a deadline that was only computed, or for the horizon.
+    /// The file and line of the timer. There is none if the program only compares the clock with a deadline, or if the test's
+    /// `horizon` ends the wait.
     pub place: Option<String>,
 }
 
@@ -101,9 +102,9 @@ pub struct LongWait {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OutOfMemory {
-    /// The bytes that it could add to its process.
+    /// How many bytes the search was allowed to add to its process.
     pub limit: u64,
-    /// The bytes that an execution leaves behind; none if it was the search that grew.
+    /// How many bytes the program leaks in each execution. `None` means that the search's own tables have filled the memory.
     pub leaked: Option<u64>,
 }
 

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Sums over all executions of one `Live`. The fields that only steer a running search are not saved.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub struct Totals {
     /// Executions started, re-executions included.
     pub executions: u64,

@@ -60,7 +60,7 @@ verbs! {
     Sends = "sends {value} to {object}",
     /// The message never reaches the mailbox.
     SendsInVain = "sends {value} in vain to {object}",
-    /// The object is a channel. On a network it is the sender, and the mailbox has the name of the receiving task.
+    /// The object is a channel, or on a network the sender. If the receiving endpoint is not named after its task, the verb is `ReceivesOn`.
     Receives = "receives {value} from {object}",
     ReceivesOn = "receives {value} from {peer} on {object}",
     /// The channels of std do not show their values.
@@ -194,8 +194,12 @@ impl Verb {
     /// `None` if the operation has succeeded.
     pub fn setback(self) -> Option<Setback> {
         Some(match self {
-            Self::CannotSend | Self::CannotSendToClosed | Self::FindsNoReceiver | Self::FindsNoRoom => Setback::Refused,
-            Self::GetsNoPermit | Self::GetsNoPermitOfClosed => Setback::Refused,
+            Self::CannotSend
+            | Self::CannotSendToClosed
+            | Self::FindsNoReceiver
+            | Self::FindsNoRoom
+            | Self::GetsNoPermit
+            | Self::GetsNoPermitOfClosed => Setback::Refused,
             Self::SeesEnd | Self::IsDoneWith => Setback::Closed,
             Self::FindsNothing => Setback::Empty,
             Self::CannotAcquire | Self::FailsToLock | Self::CannotLock => Setback::Busy,

@@ -243,7 +243,7 @@ pub struct Finished {
     pub verdict: Verdict,
     /// What was covered and why the search stopped, in one or several lines; all a person is promised.
     pub coverage: String,
-    /// The same in short; none if `coverage` is short already.
+    /// A short form of `coverage`, unless that text is short already.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<Summary>,
     /// Executions finished.
@@ -414,9 +414,8 @@ mod tests {
     fn the_wire_form_is_the_documented_one() {
         let lines: String = (0..).zip(one_of_each()).map(|(seq, event)| Envelope { seq, event }.to_line()).collect();
         let document = include_str!("../../../docs/design/protocol.md");
-        for line in lines.lines() {
-            assert!(document.contains(line), "docs/design/protocol.md lacks the line\n{line}");
-        }
+        let missing: Vec<_> = lines.lines().filter(|line| !document.contains(line)).collect();
+        assert!(missing.is_empty(), "docs/design/protocol.md lacks the lines\n{}", missing.join("\n"));
     }
 
     #[test]

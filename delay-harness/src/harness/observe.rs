@@ -54,7 +54,7 @@ fn answer(emitter: &Emitter, make: fn() -> Observer) -> (VerdictEvent, String) {
             let observer = make();
             return (VerdictEvent::Passed, format!("{observer:?}; it checks recordings: cargo delay check FILE.."));
         }
-        Err(problem) => return error(ErrorKind::Invalid, problem.to_string()),
+        Err(problem) => return error(ErrorKind::Invalid, problem),
     };
     let extent = match extent {
         protocol::Extent::Whole => Extent::Whole,

@@ -30,7 +30,7 @@ impl Places {
         forms.into_iter().fold(text.to_owned(), |text, form| text.replace(&format!("{form}:"), "line "))
     }
 
-    /// The same for all parts of an event. The names of tasks and objects can contain places too.
+    /// Shortens the places in all parts of an event. The names of tasks and objects can contain places too.
     pub(super) fn shorten_event(&self, mut event: event::Event) -> event::Event {
         let event::Action { value, object, peer, remark, .. } = &mut event.action;
         for text in [&mut event.process, value, object, peer, remark].into_iter().chain(&mut event.place) {

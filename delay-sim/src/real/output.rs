@@ -47,10 +47,13 @@ impl Output {
         let written = unsafe { libc::write(fd, bytes.as_ptr().cast(), kept) };
         if let Some(offset) = offset.filter(|_| kept > 0) {
             scheduler.note(Kind::Print, Site::default(), offset + kept, String::new());
-            let host = scheduler.me().host;
+            // The stack of a print must not become that of the next event.
+            let (host, origin) = (scheduler.me().host, scheduler.me().origin);
+            scheduler.set_stack(frames::stack());
             if let Some(timeline) = scheduler.timeline() {
                 timeline.add_bytes(Act::Print, (host, host), &bytes[..kept]).site = frames::site();
             }
+            scheduler.me().origin = origin;
         }
         if written == kept as isize { bytes.len() as isize } else { written }
     }

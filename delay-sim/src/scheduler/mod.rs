@@ -273,7 +273,7 @@ impl Scheduler {
 
     fn add(&mut self, name: String, site: Site) -> usize {
         if site.caller != 0 {
-            self.note(Kind::Spawns, site, 0, name.to_string());
+            self.note(Kind::Spawns, site, 0, name.clone());
         }
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();
@@ -457,7 +457,7 @@ impl Scheduler {
 
     /// The processes of `host` never run again.
     pub(crate) fn stop_host(&mut self, host: usize) {
-        self.narrate_exits(host);
+        recording::narrate_exits(self, host);
         for process in self.processes.iter_mut().filter(|process| process.host == host) {
             (process.has_crashed, process.has_ended) = (true, true);
         }

@@ -10,6 +10,18 @@ use crate::{
     wire::{Act, Addresses, Deviation, Fault, Kind, ServerExchange, Site},
 };
 
+/// Logs that the processes of `host` end in a crash, so that no report lists them as waiting.
+pub(super) fn narrate_exits(scheduler: &mut Scheduler, host: usize) {
+    let running = scheduler.current;
+    for process in 0..scheduler.processes.len() {
+        if scheduler.processes[process].host == host && !scheduler.processes[process].has_ended {
+            scheduler.current = process;
+            scheduler.narrate(Kind::Exits, Site::default(), 0);
+        }
+    }
+    scheduler.current = running;
+}
+
 impl Scheduler {
     /// The timeline of a narrated execution, brought up to the present call.
     pub(crate) fn timeline(&mut self) -> Option<&mut Timeline> {
@@ -47,18 +59,6 @@ impl Scheduler {
         if self.limits.is_narrated && self.history.log.is_open && self.history.log.has_room() {
             self.note(kind, site, address, String::new());
         }
-    }
-
-    /// Logs that the processes of `host` end in a crash, so that no report lists them as waiting.
-    pub(super) fn narrate_exits(&mut self, host: usize) {
-        let running = self.current;
-        for process in 0..self.processes.len() {
-            if self.processes[process].host == host && !self.processes[process].has_ended {
-                self.current = process;
-                self.narrate(Kind::Exits, Site::default(), 0);
-            }
-        }
-        self.current = running;
     }
 
     /// Whether this execution may have an injected error to judge.

@@ -569,9 +569,10 @@ mod tests {
 
     #[test]
     fn settings_of_another_version_are_refused() {
-        let foreign = two(|part| passed(part, &[("mode", "dpor")]));
-        let (status, _) = merged(&foreign);
-        let why = "shard 1/2: the setting mode is \"dpor\", which this version does not know";
-        assert_eq!(status, Status::Error(why.to_owned()));
+        let mut foreign = serde_json::to_value(sampled(shard(1, 2), &[])).unwrap();
+        assert!(serde_json::from_value::<Covered>(foreign.clone()).is_ok());
+        foreign["coverage"]["mode"] = "dpor".into();
+        let error = serde_json::from_value::<Covered>(foreign).unwrap_err().to_string();
+        assert!(error.contains("dpor"), "{error}");
     }
 }

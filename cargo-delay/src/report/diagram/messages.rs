@@ -72,7 +72,7 @@ pub(super) fn connect(rows: &mut [Row]) -> Vec<Message> {
     messages
 }
 
-impl<'a> Matcher<'a> {
+impl Matcher<'_> {
     fn read(&mut self, at: usize) -> Option<()> {
         let row = &self.rows[at];
         let key = row.action.route(&row.action.object);

@@ -20,7 +20,7 @@ fn runs() -> [TestRun; 6] {
     [
         run(vec![Event::Warning { text: "no choice was met".to_owned() }, finished(Verdict::Passed)], End::Success),
         open(),
-        run(vec![finding("lost", "lost\n  1  a  ends"), finished(Verdict::ExpectedFailure)], End::Success),
+        run(vec![finding("lost", "lost\n  1  a  ends\n"), finished(Verdict::ExpectedFailure)], End::Success),
         run(vec![awkward, finished(Verdict::Failed)], exit_101()),
         run(vec![], exit_101()),
         TestRun { leave: Leave::Stopped, ..run(vec![], exit_101()) },

@@ -43,7 +43,7 @@ pub(super) fn build(
         let targets = instrument::TARGETS.join(" and ");
         return Err(Error::Usage(format!("unchanged tests can be explored on {targets}, not on {target}")));
     }
-    // The flags hold the path of the simulator's directory, and so do the binaries.
+    // The compiler flags contain the path of the simulator's directory, so moving that directory has to cause a rebuild.
     let stamp = |directory: &Path| format!("{}\n{:?}\n{}", rustc::REVISION, rustc::flags(directory), patch::stamp());
     let wrapped @ Wrapped { directory, toolchain, .. } = &Wrapped::lock(workspace, ".tokio", DIRECTORY_ENV, stamp)?;
     let moved_lockfile = workspace.config.lockfile.clone().filter(|_| toolchain.can_move_lockfile());

@@ -16,9 +16,22 @@ const EXECUTIONS_AFTER_BUDGET: u32 = 10;
 /// Seeds have this many bits, which keeps them short in reports.
 const SEED_BITS: u32 = 36;
 
+/// The variables that apply to an unchanged test. It ignores the others, whatever their values are.
+const VARIABLES: [&str; 9] = [
+    "DELAY_BUDGET",
+    "DELAY_EXPLORER",
+    "DELAY_INCONCLUSIVE",
+    "DELAY_MAX_DELAYS",
+    "DELAY_MAX_MEMORY",
+    "DELAY_MAX_STEPS",
+    "DELAY_SAMPLES",
+    "DELAY_SEED",
+    "DELAY_SHARD",
+];
+
 /// The budget of the search, and the terms on which the runner ends a process that exceeds its budget.
 pub(super) fn resolve(flags: &Overrides, job: &Job) -> Result<(Budget, Terms), ConfigError> {
-    let settings = flags.clone().or_variables(variable)?;
+    let settings = flags.clone().or_variables(|name| variable(name).filter(|_| VARIABLES.contains(&name)))?;
     let limits = Limits {
         memory: job.policy.max_memory,
         run_memory: settings.max_memory,

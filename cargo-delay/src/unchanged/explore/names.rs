@@ -141,7 +141,9 @@ impl Names {
 
     fn shown(&self, place: &addr2line::Location<'_>) -> Option<String> {
         let (file, line) = place.file.zip(place.line)?;
-        let is_plumbing = is_std_file(file) || file.contains("/build/patched/tokio-");
+        let is_log_macro =
+            file.ends_with("/src/macros.rs") && ["/tracing-0", "/log-0"].iter().any(|it| file.contains(it));
+        let is_plumbing = is_std_file(file) || file.contains("/build/patched/tokio-") || is_log_macro;
         let short = (!is_plumbing).then(|| code_map::short_path(file, &self.root))?;
         self.paths.borrow_mut().entry(short.clone()).or_insert_with(|| file.to_owned());
         Some(format!("{short}:{line}"))

@@ -1,4 +1,4 @@
-//! Reads the incident of an unchanged test from its saved trace: the deviations, the racing calls and the messages.
+//! Reads from the trace of an unchanged test what a pin has to repeat: its delays and faults, its racing calls and its messages.
 
 use delay_driver::incident::{Incident, Message};
 use delay_formats::{

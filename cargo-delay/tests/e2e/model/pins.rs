@@ -144,7 +144,7 @@ fn a_pin_survives_renaming_its_test_or_its_package() {
     let text = project.read(&pin);
     project.write("old.trace", &text.replace("renamed", "earlier"));
     let replayed = project.cargo_test(&[("DELAY_REPLAY", "old.trace")], &["--lib", "--", "--nocapture"]);
-    replayed.says(&["replayed one execution"]);
+    replayed.says(&["replayed the trace instead of searching"]);
 
     for (now, then) in [("elects", "chooses"), ("renamed", "earlier")] {
         let old = pin.replace(now, then);

@@ -25,7 +25,7 @@ fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     project.delay(&["replay"]).ends_with(2).says(&["replay TARGET/delay/ring/ring__elects.trace", &pinned]);
     steps(&project, trace.to_str().unwrap());
     let by_variable = |value| project.cargo_test(&[("DELAY_REPLAY", value)], &["--lib", "--", "--nocapture"]);
-    by_variable("last").ends_with(101).says(&["replayed one execution, without a search: fail"]);
+    by_variable("last").ends_with(101).says(&["replayed the trace instead of searching: fail"]);
     by_variable("no.trace").ends_with(101).says(&["DELAY_REPLAY: cannot read no.trace"]);
 
     project.write("src/lib.rs", &RING.replace("// one more step here", "delay::task::yield_now().await;"));
@@ -61,7 +61,7 @@ fn steps(project: &Project, trace: &str) {
         "panics: two leaders",
     ]);
     typed("--stop-at=b chooses", "").ends_with(0).says(&["stopped before step 2"]).does_not_say("joins");
-    typed("--debugger=env", "").ends_with(101).says(&["replayed one execution"]);
+    typed("--debugger=env", "").ends_with(101).says(&["replayed the trace instead of searching"]);
     typed("--debugger=no-such-debugger", "").says(&["error", "no-such-debugger"]);
 }
 

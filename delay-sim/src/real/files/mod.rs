@@ -98,7 +98,9 @@ fn opened_path(path: &Path) -> Option<PathBuf> {
 /// The last part of a path, as a report shows it. The rest is often a temporary directory with a random name.
 fn shown(path: &Path) -> String {
     let target = opened_path(path);
-    let name = target.as_deref().unwrap_or(path).file_name().unwrap_or_default().to_string_lossy();
+    let path = target.as_deref().unwrap_or(path);
+    let name =
+        if path == env::temp_dir() { "$TMPDIR".into() } else { path.file_name().unwrap_or_default().to_string_lossy() };
     format!("`{}`", name.trim_end_matches(" (deleted)").escape_debug())
 }
 

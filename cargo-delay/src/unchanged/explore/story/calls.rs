@@ -145,6 +145,21 @@ fn split_at_library(below: &[Rc<Frame>]) -> (Vec<Rc<Frame>>, &[Rc<Frame>], Optio
     )
 }
 
+/// Whether an operation belongs to a macro of `tracing` or `log`, but lies outside the functions that [`Code::Logging`] covers.
+fn is_in_log_macro(innermost: Option<&Rc<Frame>>, glue: Option<&Rc<Frame>>) -> bool {
+    let inlined = innermost.and_then(|frame| frame.inlined_line.as_ref());
+    glue.is_some_and(|glue| glue.is_in("tracing") && !glue.is_in("tracing::instrument::"))
+        || inlined.is_some_and(|line| LOGGERS.iter().any(|package| line.starts_with(package)))
+}
+
+/// Whether the operation in these `frames` of a primitive stores the waker of its task.
+fn registers_waker<'f>(mut frames: impl Iterator<Item = &'f Frame>) -> bool {
+    frames.any(|frame| {
+        let name = short_name(&frame.symbol);
+        name.starts_with("Waker::clone") || name.starts_with("AtomicWaker::register") || name.ends_with("::clone_waker")
+    })
+}
+
 impl Call {
     /// `stack` has the innermost call first.
     fn of(names: &Names, stack: &[u32]) -> Self {
@@ -162,11 +177,7 @@ impl Call {
         let of_path =
             glue.filter(|glue| glue.is_in("std::path::")).map(|glue| (Callee::Resource, short_name(&glue.symbol)));
         let has_glue = glue.is_some();
-        // The macros of `tracing` and `log` have operations outside their crates' own functions.
-        let is_inlined_from =
-            |frame: &Frame, package| frame.inlined_line.as_ref().is_some_and(|it| it.starts_with(package));
-        let logs = glue.is_some_and(|glue| glue.is_in("tracing") && !glue.is_in("tracing::instrument::"))
-            || frames.first().is_some_and(|frame| LOGGERS.iter().any(|package| is_inlined_from(frame, package)));
+        let logs = is_in_log_macro(frames.first(), glue);
         frames.retain(|frame| frame.code != Code::Glue);
         let with = |code| frames.iter().filter(move |frame| frame.code == code).cloned();
         let below: Vec<&Frame> = frames.iter().take_while(|frame| frame.code != Code::Own).map(AsRef::as_ref).collect();
@@ -210,12 +221,7 @@ impl Call {
             library_callee: inner.iter().rev().find_map(|frame| describe(frame)).map(|(_, name)| name),
             is_in_wrapper: false,
             is_testkit,
-            registers_waker: primitives().any(|frame| {
-                let name = short_name(&frame.symbol);
-                name.starts_with("Waker::clone")
-                    || name.starts_with("AtomicWaker::register")
-                    || name.ends_with("::clone_waker")
-            }),
+            registers_waker: registers_waker(primitives()),
             operation: below.iter().fold(0, |hash, frame| mix(hash, frame.address.into())),
             is_bookkeeping: callee == Callee::Bookkeeping
                 || is_manager

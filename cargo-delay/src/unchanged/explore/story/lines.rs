@@ -177,7 +177,7 @@ impl<'a> Reader<'a, '_> {
             }
             Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
             Kind::Request | Kind::Unanswered | Kind::Note | Kind::Begins => {
-                self.push(event, call, Weight::Direct, &event.text)
+                self.push(event, call, Weight::Direct, &event.text);
             }
             Kind::Spawns => self.read_spawn(event, call),
             Kind::Read | Kind::Count | Kind::Write => self.read_operation(event, &call),
@@ -230,6 +230,9 @@ impl<'a> Reader<'a, '_> {
         let task = self.tasks.entry(&event.task).or_default();
         if !task.last_call.replace(Rc::clone(call)).is_some_and(|last| last.is_same(call)) {
             task.futures.learn(call);
+        } else if event.address == FILES && event.text.is_empty() {
+            // After a failed `statx`, std calls it once more without a path, to learn whether the kernel has that call.
+            return;
         }
         // Of what such a drop does, only the user's own `Drop`s get lines.
         if call.is_bookkeeping
@@ -350,7 +353,7 @@ impl Line<'_> {
         }
     }
 
-    /// Such as " on `log`", if the line uses files.
+    /// Names the first and the last file that the line uses, as in " on `log`". Returns an empty text if it uses none.
     pub(super) fn files(&self) -> String {
         let uses = self.accesses.iter().filter(|it| it.address == FILES && !it.text.is_empty());
         let [first, last] = [uses.clone().next(), uses.clone().next_back()].map(|it| it.map(|it| &it.text));

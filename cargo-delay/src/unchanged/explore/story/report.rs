@@ -33,7 +33,7 @@ impl Story<'_> {
         let is_about_hosts = self.is_about_hosts();
         self.push_timeline(
             &mut page,
-            if is_about_hosts { rows * 3 / 2 } else { rows / 2 },
+            if is_about_hosts { rows * 2 } else { rows / 2 },
             (3 * rows).min(PREVIEW_COLUMNS_MAX),
         );
         let (steps, taken) = (count(self.execution.totals.steps.into(), "step"), &self.execution.taken);
@@ -84,7 +84,7 @@ impl Story<'_> {
                 Row::Turn { now: None, text: format!("{process} {action}{}", at.unwrap_or_default()) }
             } else {
                 let (is_panic, mut action) = (line.event.kind == Kind::Panic, action.clone());
-                action.remark += &line.files();
+                action.remark.extend((!line.shows_callers).then(|| line.files()));
                 if is_panic {
                     action.value = console::truncate_str(&action.value, MESSAGE_COLUMNS_MAX, "...").into_owned();
                 }

@@ -241,7 +241,7 @@ impl Context {
         }
     }
 
-    /// The same for an `action` on an `object`, whose name is added.
+    /// Records an `action`, with the name of the `object` that it uses.
     #[inline]
     pub fn record_on(&mut self, site: Site, object: Object, action: impl Into<Action>) {
         self.record(site, |context| action.into().on(context.labels.object(&context.world, object)));

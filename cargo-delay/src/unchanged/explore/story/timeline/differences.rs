@@ -49,7 +49,8 @@ fn prune(rest: &mut &str, separator: char, path: u64, keeps: &mut impl FnMut(Fie
         let end = rest.find(|it| it == separator || OPENING.contains(&it) || CLOSING.contains(&it));
         let (label, tail) = rest.split_at(end.unwrap_or(rest.len()));
         let name = label.split_once(':').map(|(name, _)| name);
-        let path = hash((path, name, (separator == ' ').then_some(index)));
+        let is_element = name.is_none() && !tail.starts_with(OPENING) && !label.is_empty();
+        let path = hash((path, name, (separator == ' ' || is_element).then_some(index)));
         *rest = tail;
         kept.push(if let Some(inside) = tail.strip_prefix(OPENING) {
             *rest = inside;
@@ -83,7 +84,9 @@ fn prune_payload(payload: &Payload, keeps: &mut impl FnMut(Field) -> bool) -> Op
 impl Fields {
     pub(super) fn add(&mut self, payload: &Payload) {
         prune_payload(payload, &mut |field| {
-            field.into_iter().for_each(|hash| *self.occurrences.entry(hash).or_default() += 1);
+            for hash in field {
+                *self.occurrences.entry(hash).or_default() += 1;
+            }
             false
         });
     }
@@ -122,7 +125,9 @@ mod tests {
     fn shortened<const N: usize>(texts: [&str; N]) -> [String; N] {
         let mut fields = Fields::default();
         let payloads = texts.map(|text| Payload::new(text.as_bytes(), text.len()));
-        payloads.iter().for_each(|payload| fields.add(payload));
+        for payload in &payloads {
+            fields.add(payload);
+        }
         payloads.map(|payload| fields.differing(&payload))
     }
 

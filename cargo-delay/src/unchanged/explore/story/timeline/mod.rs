@@ -31,12 +31,18 @@ use std::{
 /// How much of a message a diagram shows.
 pub(super) const DIAGRAM_COLUMNS: usize = 80;
 
-/// A report marks the place of this many or more consecutive rows that it leaves out.
-const GAP_ROWS_MIN: usize = 8;
+/// Fewer consecutive rows than this are not left out, because the mark of their gap would take almost as much room.
+const GAP_ROWS_MIN: usize = 3;
 
 /// The most rows in a trace or a diagram, and the most activities of each row.
 const SAVED_ROWS_MAX: usize = 150;
 const SAVED_PARTS_MAX: usize = 4;
+
+/// The lines of a timeline that shows the ranks below `limit`. Each is one row, or several that are left out.
+fn runs<'r, 'a>(rows: &'r [Row<'a>], limit: usize) -> impl Iterator<Item = &'r [Row<'a>]> {
+    let runs = rows.chunk_by(move |a, b| a.rank >= limit && b.rank >= limit);
+    runs.flat_map(|run| run.chunks(if run.len() < GAP_ROWS_MIN { 1 } else { run.len() }))
+}
 
 impl<'a> Story<'a> {
     /// The timeline up to the failure.
@@ -51,7 +57,7 @@ impl<'a> Story<'a> {
         !self.activities().is_empty() && self.execution.taken.iter().all(|it| it.effect == Effect::Fault)
     }
 
-    /// The same, and the execution has a fault.
+    /// Whether the execution has a timeline and a fault, and no deviation that is not a fault.
     pub(super) fn is_about_faults(&self) -> bool {
         self.is_about_hosts() && self.activities().iter().any(Activity::is_disruption)
     }
@@ -117,7 +123,9 @@ impl<'a> Story<'a> {
         let writes = self.activities().iter().filter(|it| matches!(it.act, Act::Send | Act::Write));
         let writes: HashMap<_, _> = writes.map(|it| ((it.stack, it.site), it)).collect();
         let mut senders = Senders::default();
-        writes.values().for_each(|it| senders.add(&self.frames(it)));
+        for write in writes.values() {
+            senders.add(&self.frames(write));
+        }
         writes.into_iter().filter_map(|(key, it)| Some((key, senders.of(&self.frames(it))?))).collect()
     }
 
@@ -139,7 +147,7 @@ impl<'a> Story<'a> {
         }
     }
 
-    /// Adds the faults of the incident, and the `most` telling rows. Each shows so many `columns` of its bytes.
+    /// Adds the faults of the incident and the timeline. `most` limits the lines of the timeline, and `columns` each payload.
     pub(super) fn push_timeline(&self, page: &mut Page, most: usize, columns: usize) {
         let rows = self.rows(self.shows_bytes);
         let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
@@ -149,15 +157,11 @@ impl<'a> Story<'a> {
             let text = fault_name(fault) + &sentences::duration(fault, self.activities(), end);
             lines.push(report::Row::Turn { now: Some(fault.at * MILLISECOND), text });
         }
-        let heading = match rows.len() {
-            all if all > most => format!("timeline, in virtual time ({most} of {}):", count(all as u64, "row")),
-            _ => "timeline, in virtual time:".to_owned(),
-        };
-        lines.extend([report::Row::BLANK, report::Row::verbatim(heading)]);
-        let shown = rows.iter().filter(|row| row.rank < most);
+        lines.extend([report::Row::BLANK, report::Row::verbatim("timeline, in virtual time:")]);
+        let limit = (0..=most).rfind(|limit| runs(&rows, *limit).count() <= most).unwrap_or(0);
+        let shown = runs(&rows, limit).filter(|run| run.len() == 1).flatten();
         let wording = Wording::new(self.execution, self.senders(), shown, self.shows_bytes.then_some(columns));
-        let runs = rows.chunk_by(|a, b| a.rank >= most && b.rank >= most);
-        lines.extend(runs.filter(|run| run[0].rank < most || run.len() >= GAP_ROWS_MIN).map(|run| {
+        lines.extend(runs(&rows, limit).map(|run| {
             let [row] = run else {
                 return report::Row::Aside(format!("({} left out)", count(run.len() as u64, "row")));
             };

@@ -63,6 +63,7 @@ fn without_decoration(text: &str) -> String {
         let date = word.trim_start_matches('[').strip_suffix('Z');
         date.is_some_and(|date| date.contains('T') && date.chars().all(|it| it.is_ascii_digit() || "-T:.".contains(it)))
     };
+    let text = text.trim().replace('\n', r"\n");
     let words = text.split(|it: char| it.is_whitespace() || it.is_control()).filter(|word| !word.is_empty());
     words.skip_while(is_date).collect::<Vec<_>>().join(" ")
 }

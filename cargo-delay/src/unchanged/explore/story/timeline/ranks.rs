@@ -147,7 +147,9 @@ pub(super) fn ranked<'a>(
     let looks: Vec<_> = rows.iter().map(|row| look(row, activities)).collect();
     let distances = distances(&links, origins(&rows, &looks, message));
     let mut totals = HashMap::<_, usize>::new();
-    looks.iter().for_each(|look| *totals.entry(look).or_default() += 1);
+    for look in &looks {
+        *totals.entry(look).or_default() += 1;
+    }
     let (mut rows, mut costs): (Vec<_>, Vec<_>) = fold(activities, rows.into_iter().zip(distances)).into_iter().unzip();
     let set_up = rows.iter().rposition(|row| row.parts[0].act == Act::Explore).unwrap_or(0);
     let mut order: Vec<_> = (0..rows.len()).collect();

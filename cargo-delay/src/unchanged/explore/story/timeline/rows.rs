@@ -22,7 +22,7 @@ pub(super) enum Link {
     Sequence,
 }
 
-/// For each row, the indices of the rows that it is linked with.
+/// For each row, the indices of its direct causes and effects, each with the kind of that link.
 pub(super) type Links = Vec<Vec<(usize, Link)>>;
 
 /// Whether `next` goes on with the message that `first` has begun, as a body does after its length.

@@ -50,7 +50,9 @@ mod tests {
             ["write send vote main", "write send rpc append main", "write send rpc snapshot main", "reply main"];
         let stacks = stacks.map(|stack| stack.split(' ').map(frame).collect::<Vec<_>>());
         let mut senders = Senders::default();
-        stacks.iter().for_each(|stack| senders.add(stack));
+        for stack in &stacks {
+            senders.add(stack);
+        }
         let lines = stacks.map(|stack| senders.of(&stack).unwrap().line.clone().unwrap());
         assert_eq!(lines, ["vote", "append", "snapshot", "reply"]);
     }

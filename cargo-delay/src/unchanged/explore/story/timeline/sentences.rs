@@ -126,7 +126,7 @@ impl<'a> Wording<'a> {
         };
         let preview = self.neighbours.preview(&payload, columns);
         match self.sender(parts[0]).filter(|it| payload.is_binary && length > 1 && !it.symbol.is_empty()) {
-            Some(sender) => format!("{preview} from {}", short_name(&sender.symbol)),
+            Some(sender) => format!("{preview} (made by {})", short_name(&sender.symbol)),
             None => preview,
         }
     }
