@@ -22,7 +22,7 @@ named! {
         Write = "write",
         /// Any other change of a file or a directory. The text is a sentence without its subject.
         Change = "change",
-        /// The text names the file.
+        /// The text names the file. It is empty if all files are synced.
         Sync = "sync",
         /// A crash or a failed sync loses the change that the text names.
         Loss = "loss",

@@ -203,7 +203,6 @@ impl Session<'_> {
             .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));
         self.describe_fast_path(&mut statement);
         if let Some(why) = &self.driver.outside.refusal {
-            statement.doubts.retain(|doubt| !doubt.ends_with(why));
             statement.doubts.insert(0, format!("under some schedules {why}"));
         }
         if policy.expects_failure && survey.risks.is_empty() {

@@ -8,8 +8,8 @@ use std::fs;
 #[derive(PartialEq, Debug)]
 struct Decisions {
     exit_codes: Vec<Option<i32>>,
-    /// The step and the place of each row that is marked as a cause.
-    causes: Vec<[String; 2]>,
+    /// The step of each row that is marked as a cause.
+    causes: Vec<String>,
     /// The name and the text of the pin.
     pin: [String; 2],
 }
@@ -37,9 +37,8 @@ fn decide(project: &Project, test: &str, edit: [&str; 2], is_reworded: bool) -> 
     let pin = [name.clone(), project.read(&format!("delay-snapshots/{name}"))];
     fs::remove_dir_all(project.path("delay-snapshots")).unwrap();
     let marked = printed.lines().filter_map(|line| line.trim_start().strip_prefix('>'));
-    let ends =
-        |row: &str| [row.split_whitespace().next(), row.split_whitespace().next_back()].map(|it| it.unwrap().into());
-    (Decisions { exit_codes, causes: marked.map(ends).collect(), pin }, printed)
+    let step = |row: &str| row.split_whitespace().next().unwrap().to_owned();
+    (Decisions { exit_codes, causes: marked.map(step).collect(), pin }, printed)
 }
 
 /// `words` are printed only without the rewording.
@@ -56,7 +55,7 @@ fn compare(project: &Project, test: &str, edit: [&str; 2], words: &[&str], exit_
 fn the_model_decides_the_same_in_other_words() {
     let ring = include_str!("../fixtures/ring.rs");
     let edit = [ring, "#[delay::test] async fn elects() { delay::flip().await; }"];
-    let words = ["chooses 1", "is stale"];
+    let words = ["chooses 1", "no longer happens"];
     compare(&Project::new("garbled", ring), "garbled__elects", edit, &words, [100, 0, 0, 100, 100]);
 }
 

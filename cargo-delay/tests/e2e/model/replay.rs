@@ -29,9 +29,13 @@ fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     by_variable("no.trace").ends_with(101).says(&["DELAY_REPLAY: cannot read no.trace"]);
 
     project.write("src/lib.rs", &RING.replace("// one more step here", "delay::task::yield_now().await;"));
-    replay().ends_with(0).says(&["goes on", "as recorded: fail", "the trace was followed by its events\n"]);
+    replay().ends_with(0).says(&["goes on", "as recorded: fail", "has other events than the trace\n"]);
 
+    // A pin takes another number of outcomes for a fix, and so does a replay.
     project.write("src/lib.rs", &RING.replace("choose(2)", "choose(1)"));
+    replay().ends_with(100).says(&["DIFFERS", "seen now: pass"]);
+
+    project.write("src/lib.rs", &RING.replace("choose(2).await", "delay::flip().await;\n    0"));
     project.delay(&["replay", &pinned, "--step"]).ends_with(120);
     let diverged = replay().ends_with(120);
     insta::assert_snapshot!("diverged", diverged.report());
@@ -39,7 +43,7 @@ fn a_trace_replays_the_same_each_time_until_the_program_changes() {
     project.write("src/lib.rs", &RING.replace("leaders < 2", "leaders < 9"));
     replay().ends_with(100).says(&["DIFFERS", "recorded: fail: panic in main: two leaders", "seen now: pass"]);
     project.delay(&["replay", &pinned, "--step"]).ends_with(100);
-    by_variable(trace.to_str().unwrap()).ends_with(0).says(&["without a search: pass"]);
+    by_variable(trace.to_str().unwrap()).ends_with(0).says(&["instead of searching: pass"]);
     assert!(by_variable("last").ends_with(0).stdout.contains("every reachable state"));
 }
 

@@ -169,7 +169,7 @@ fn file_step(scheduler: &Scheduler) -> Option<usize> {
 pub(crate) fn narrate_sync(scheduler: &mut Scheduler, path: Option<&Path>) {
     let host = scheduler.disk_host();
     if let Some(timeline) = scheduler.timeline().filter(|_| host != 0) {
-        timeline.add(Act::Sync, (host, host), &path.map_or_else(|| "all files".to_owned(), shown));
+        timeline.add(Act::Sync, (host, host), &path.map(shown).unwrap_or_default());
     }
 }
 

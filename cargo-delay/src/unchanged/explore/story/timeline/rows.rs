@@ -33,8 +33,7 @@ pub(super) fn continues(first: &Activity, next: &Activity) -> bool {
 
 /// Whether the activity `sync` is one that makes this `write` durable, if it comes later.
 pub(super) fn is_sync_of(sync: &Activity, write: &Activity) -> bool {
-    // The names of files are between backticks. Any other text stands for all files.
-    sync.act == Act::Sync && sync.host == write.host && (sync.text == write.text || !sync.text.0.starts_with('`'))
+    sync.act == Act::Sync && sync.host == write.host && (sync.text == write.text || sync.text.0.is_empty())
 }
 
 impl<'a> Row<'a> {

@@ -214,6 +214,7 @@ impl<'a> Wording<'a> {
                 format!("{text} {}", names(&parts.iter().map(|it| self.peer(it, is_numbered)).collect::<Vec<_>>()))
             }
             Act::Write | Act::Change => self.change(first, last.act == Act::Sync),
+            Act::Sync if parts.iter().any(|it| it.text.0.is_empty()) => "syncs all files".to_owned(),
             Act::Sync => format!("syncs {}", names(&parts.iter().map(|it| it.text.0.clone()).collect::<Vec<_>>())),
             Act::Loss if parts.len() > 1 => format!("loses {} unsynced changes, wholly or in part", parts.len()),
             Act::Loss => format!("loses {text}"),
