@@ -173,7 +173,7 @@ impl Risk {
     }
 
     /// Whether schedules with these `settings` may have the condition.
-    pub(crate) fn is_allowed_by(self, settings: &Settings) -> bool {
+    pub fn is_allowed_by(self, settings: &Settings) -> bool {
         Self::excluded([&self], settings) != *settings
     }
 

@@ -13,7 +13,7 @@ use std::{env, ops::RangeInclusive};
 pub const INCONCLUSIVE: [&str; 3] = ["allow", "warn", "deny"];
 
 /// The words for what a failure beyond `max_delays` leads to.
-pub const BEYOND_BOUND: [&str; 3] = ["warn", "deny", "off"];
+pub const BEYOND_BOUND: [&str; 4] = ["auto", "warn", "deny", "off"];
 
 /// Most threads that search in one test.
 pub const JOBS_MAX: u32 = 1024;
@@ -30,6 +30,9 @@ macro_rules! settings {
             /// How many test processes run side by side, and so share `max_memory`.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub processes: Option<u32>,
+            /// A delay test gets so many times its budget, to make up for a build that is not optimised.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub time_factor: Option<u32>,
             /// The names of the findings that the search passes over.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub accepted_findings: Vec<String>,

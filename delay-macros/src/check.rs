@@ -139,7 +139,7 @@ const EXECUTIONS: Words = Words { of: "Execution", variants: &[("learned", "Lear
 const EXPECTATIONS: Words = Words { of: "Expect", variants: &[("pass", "Pass"), ("fail", "Fail")] };
 const LEVELS: Words = Words { of: "Inconclusive", variants: &[("allow", "Allow"), ("warn", "Warn"), ("deny", "Deny")] };
 const BEYOND_BOUND: Words =
-    Words { of: "BeyondBound", variants: &[("warn", "Warn"), ("deny", "Deny"), ("off", "Off")] };
+    Words { of: "BeyondBound", variants: &[("auto", "Auto"), ("warn", "Warn"), ("deny", "Deny"), ("off", "Off")] };
 const FLAVORS: Words =
     Words { of: "Flavor", variants: &[("multi_thread", "MultiThread"), ("current_thread", "CurrentThread")] };
 const INPUTS: Words = Words { of: "Inputs", variants: &[("delays", "Delays"), ("free", "Free")] };

@@ -160,6 +160,7 @@ fn call(facade: &TokenStream, Call { method, argument, span }: &Call) -> TokenSt
             quote! { #number }
         }
         Argument::Variant { of: "Time", name: "Real" } => return quote_spanned! {span=> .real_time() },
+        Argument::Variant { of: "BeyondBound", name: "Auto" } => return quote_spanned! {span=> .beyond_bound_auto() },
         Argument::Variant { of: "Algorithm", name } => {
             let name = Ident::new(name, span);
             return quote_spanned! {span=> .algorithm(#facade::Algorithm::#name) };

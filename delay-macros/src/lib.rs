@@ -71,7 +71,7 @@ use proc_macro::TokenStream;
 /// | `explorer` | `"rtc"` | The default order of tasks: `"rtc"`, `"rr"`, `"prr"`, `"ordered"`, or an expression whose type implements `Explorer`. |
 /// | `mode` | several algorithms in turn | The search algorithm, from the table of modes. |
 /// | `max_delays` | none | The most delays in an execution that the result covers, or that fails the test. It applies to the default search, `ses`, `ss` and `ses+ss`; `random` ignores it with a warning. |
-/// | `beyond_bound` | `"warn"` | Samples may exceed `max_delays`, and a failure there is a `RISK`. With `"deny"`, that failure fails the test. With `"off"`, no sample exceeds the bound, whatever a flag or variable says. |
+/// | `beyond_bound` | `"auto"` | Samples may exceed `max_delays`. With `"auto"`, their failure fails the test if it has at most `max_delays` deviations, and is a `RISK` otherwise. With `"warn"` it is always a `RISK`, and with `"deny"` it always fails the test. With `"off"`, no sample exceeds the bound, whatever a flag or variable says. |
 /// | `max_steps` | 100,000 | The number of steps after which an execution is cut off. The result claims nothing about later steps. |
 /// | `max_memory` | `"4GiB"` | The memory that the test may add to its process. |
 /// | `seed` | 0 | The seed of sampling, `"prr"` and `delay::rng()`. |

@@ -282,7 +282,7 @@ fn variables(delay: &Command) -> String {
         ),
         (STOP_AT_ENV, "Like `--stop-at`, for the trace that `DELAY_REPLAY` names."),
         ("DELAY_RESUME", "With `1`, like `--resume`."),
-        ("DELAY_BEYOND_BOUND", "`warn`, `deny` or `off`, like the attribute's key `beyond_bound`."),
+        ("DELAY_BEYOND_BOUND", "`auto`, `warn`, `deny` or `off`, like the attribute's key `beyond_bound`."),
     ];
     let like_flags: Vec<_> =
         Overrides::VARIABLES.iter().filter(|it| others.iter().all(|(other, _)| other != *it)).collect();

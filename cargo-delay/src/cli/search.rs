@@ -114,6 +114,7 @@ impl SearchArgs {
             max_cache: *max_cache,
             max_memory: *max_memory,
             processes: None,
+            time_factor: None,
             fingerprints: *fingerprints,
             max_steps: *max_steps,
             jobs: *jobs,

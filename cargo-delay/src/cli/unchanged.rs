@@ -100,7 +100,7 @@ impl RiskName {
         match self {
             Self::Kind(risk) => (risk.name(), risk.help()),
             Self::Risks => ("risks", "All risks above"),
-            Self::BeyondBound => (BEYOND_BOUND_RISK, "A delay test fails with more delays than its `max_delays`"),
+            Self::BeyondBound => (BEYOND_BOUND_RISK, "A delay test fails with more deviations than its `max_delays`"),
             Self::Workers => (
                 "workers",
                 "This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread",

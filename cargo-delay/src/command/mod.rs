@@ -1,6 +1,7 @@
 //! The commands, one file each, and what they share: from the command line to the tests that are there.
 
 pub(crate) mod attach;
+mod background_build;
 pub(crate) mod check;
 pub(crate) mod completions;
 pub(crate) mod help;

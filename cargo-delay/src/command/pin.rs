@@ -157,18 +157,23 @@ impl Pinner<'_> {
         let (test, then) = (the_test(&self.tests, &header)?, pin::load(path)?);
         let source = &test.record.file;
         // The pin of a fixed bug keeps its failing events: they lead back to the bug best.
-        let is_fixed = |now: &Trace| {
-            then.verdict == Verdict::Fail && now.verdict == Verdict::Pass && !test.record.config.contains("expect=fail")
-        };
+        let expects_failure = test.record.config.contains("expect=fail");
+        let is_fixed = |now: &Trace| then.verdict == Verdict::Fail && now.verdict == Verdict::Pass && !expects_failure;
+        let change = |now: &Trace| change(&then, now, expects_failure);
         match self.follow(test, path)? {
             Followed::To(now) if is_fixed(&now) => return Ok(Some(true)),
-            Followed::To(now) if pin::snapshot(&now, source) == pin::snapshot(&then, source) => return Ok(Some(true)),
+            Followed::To(now) if pin::snapshot(&now, source) == pin::snapshot(&then, source) => {
+                if now.verdict == Verdict::Fail && !expects_failure {
+                    say("Failing", WARNING, &format!("{}: it fails again, as recorded", shown(path)))?;
+                }
+                return Ok(Some(true));
+            }
             Followed::To(now) if self.arguments.update => {
                 pin::save(path, &pin::snapshot(&now, source))?;
-                say("Updated", GOOD, &format!("{}: {}", shown(path), change(&then, &now)))?;
+                say("Updated", GOOD, &format!("{}: {}", shown(path), change(&now)))?;
             }
             Followed::To(now) => {
-                say("Changed", WARNING, &format!("{}: {} (--update rewrites it)", shown(path), change(&then, &now)))?;
+                say("Changed", WARNING, &format!("{}: {} (--update rewrites it)", shown(path), change(&now)))?;
             }
             Followed::Dormant(why) => {
                 say("Dormant", WARNING, &format!("{}: {why} (kept, in case a fix is the cause)", shown(path)))?;
@@ -218,10 +223,12 @@ fn delete(path: &Path, why: &str) -> Result<(), Error> {
     say("Deleted", GOOD, &format!("{}: {why}", shown(path)))
 }
 
-fn change(then: &Trace, now: &Trace) -> &'static str {
+/// The pin of a fixed bug keeps its failing events, so a pin that was saved as a failure may have passed in the meantime.
+fn change(then: &Trace, now: &Trace, expects_failure: bool) -> &'static str {
     match (&then.verdict, &now.verdict) {
         (Verdict::Fail, Verdict::Pass) => "it passes now",
         (Verdict::Pass, Verdict::Fail) => "it fails again",
+        (Verdict::Fail, Verdict::Fail) if !expects_failure => "it fails again, with other steps",
         _ => "same outcome, other steps",
     }
 }

@@ -1,6 +1,6 @@
 //! `cargo delay test`: builds, finds, runs, reports.
 
-use super::{find_tests, unused_pins, verbosity};
+use super::{background_build::BackgroundBuild, find_tests, unused_pins, verbosity};
 use crate::{
     build::workspace::Workspace,
     cli::{MessageFormat, NoTests, OutputArgs, TestArgs, UnchangedArgs, cargo::CargoArgs},
@@ -13,6 +13,7 @@ use crate::{
     run::{
         OnFailure, Plan, RunEvent,
         interrupt::Interrupt,
+        provisional,
         rounds::{self, Slow},
         strict::{self, Allowed},
     },
@@ -27,7 +28,7 @@ use delay_formats::{
     numbers::count,
     protocol::{Command, Overrides},
 };
-use std::{io::Write as _, thread, time::Instant};
+use std::{io::Write as _, thread};
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -63,7 +64,7 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     }
     refuse_idle_options(arguments, &found.tests, &tests)?;
     let interrupt = Interrupt::listen()?;
-    let plans = plans(&tests, arguments, settings, &interrupt, is_provisional);
+    let plans = plans(&tests, arguments, settings, &interrupt);
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let mut report = Report::new(&tests, skipped, terminal, meter);
@@ -71,7 +72,7 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     let mut saved = SavedReport::of(settings.shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
     let (mut reach, mut findings) = (ReachTable::default(), Findings::default());
-    let result = run_plans(&plans, &workspace, arguments, output, |happening| {
+    let result = run_plans(&plans, is_provisional, &workspace, arguments, output, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
@@ -117,46 +118,48 @@ fn starts_provisionally(workspace: &Workspace, cargo: &CargoArgs, settings: &Ove
     Ok(optimise::is_provisional(workspace, cargo))
 }
 
-/// Runs the tests, and builds them again with more optimisation when they need that.
+/// Runs the tests, and builds them again with more optimisation when they need that. Events number the tests across all plans.
 fn run_plans(
     plans: &[Plan<'_>],
+    is_provisional: bool,
     workspace: &Workspace,
     TestArgs { strict, unchanged, cargo, .. }: &TestArgs,
     output: &OutputArgs,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
-    let rebuild = |slow| {
-        let mut cargo = cargo.clone();
-        let what = match slow {
-            Slow::Model => {
-                optimise::request(workspace)?;
-                "the search, because the tests take long and the profile sets no `opt-level`".to_owned()
-            }
-            Slow::Unchanged { crates, binaries } => {
-                let parts = [(&crates, ", where tests spend their time"), (&binaries, " for random incidents")];
-                let parts = parts.iter().filter(|(names, _)| !names.is_empty());
-                let what: Vec<String> = parts.map(|(names, why)| names.join(", ") + why).collect();
-                cargo.fast_binaries = binaries;
-                what.join(", and ")
-            }
-        };
+    let mut rebuild = |Slow { crates, binaries }| {
+        let parts = [(&crates, ", where tests spend their time"), (&binaries, " for random incidents")];
+        let parts = parts.iter().filter(|(names, _)| !names.is_empty());
+        let what = parts.map(|(names, why)| names.join(", ") + why).collect::<Vec<_>>().join(", and ");
         if !output.quiet {
             say(&[format!("  Optimising {what}; this can take minutes, and later runs keep this build")])?;
         }
+        let mut cargo = cargo.clone();
+        cargo.fast_binaries = binaries;
         Ok(find_tests(workspace, &cargo, output)?.tests)
     };
-    rounds::run(
-        plans,
-        |plan| unchanged.shared_budget(plan.tests, plan.overrides.budget_ms.or(plan.overrides.samples).is_some()),
-        rebuild,
-        |mut event| {
-            if *strict && let RunEvent::Ended(_, run) = &mut event {
-                let open = run.story.finished.as_ref().is_some_and(strict::allows_open);
-                strict::judge(run, Allowed { risk: unchanged.accept_risks, open });
-            }
-            tell(event)
-        },
-    )
+    let mut tell = |mut event| {
+        if *strict && let RunEvent::Ended(_, run) = &mut event {
+            let open = run.story.finished.as_ref().is_some_and(strict::allows_open);
+            strict::judge(run, Allowed { risk: unchanged.accept_risks, open });
+        }
+        tell(event)
+    };
+    let mut first = 0;
+    for plan @ Plan { tests, overrides, interrupt, .. } in plans {
+        let flow = if is_provisional && !tests.iter().any(is_unchanged) {
+            let build = BackgroundBuild { workspace, arguments: cargo, output, interrupt, cargo: None };
+            provisional::run(plan, first, (build, provisional::PATIENCE), &mut tell)?
+        } else {
+            let budget = unchanged.shared_budget(tests, overrides.budget_ms.or(overrides.samples).is_some());
+            rounds::run(plan, first, budget, &mut rebuild, &mut tell)?
+        };
+        if flow.is_break() {
+            break;
+        }
+        first += tests.len();
+    }
+    Ok(())
 }
 
 /// Whether the run prints or saves the details of each result.
@@ -174,7 +177,6 @@ fn plans<'a>(
     TestArgs { search, runner, cargo, .. }: &TestArgs,
     settings: &Overrides,
     interrupt: &'a Interrupt,
-    is_provisional: bool,
 ) -> Vec<Plan<'a>> {
     let cores = search.jobs.map_or_else(cores, |jobs| jobs as usize);
     // A suite that passes under `cargo test` is surveyed whole: one flaky test must not hide the others.
@@ -194,7 +196,7 @@ fn plans<'a>(
             cores,
             on_failure: if goes_on { OnFailure::GoOn } else { OnFailure::Stop },
             interrupt,
-            cutoff: is_provisional.then(|| Instant::now() + optimise::PATIENCE),
+            provisional: None,
         }
     };
     tests.chunk_by(|one, next| is_unchanged(one) == is_unchanged(next)).map(plan).collect()

@@ -9,13 +9,44 @@ use crate::{
         binary::TestBinary,
         command, run_cargo,
         workspace::{Workspace, can_hold_tests},
+        wrapped::Wrapped,
     },
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
 };
 use cargo_metadata::Package;
 use delay_formats::profile;
-use std::ffi::OsString;
+use std::{ffi::OsString, process::Command};
+
+/// The call of cargo that builds the tests.
+pub(crate) struct Call<'w> {
+    pub(crate) command: Command,
+    /// The packages that a build without hooks optimises, although `cargo test` does not.
+    optimised: Vec<&'static str>,
+    /// The directory of a build with hooks, which has to stay locked until cargo has ended.
+    pub(crate) lock: Option<Wrapped<'w>>,
+}
+
+impl<'w> Call<'w> {
+    pub(crate) fn new(
+        workspace: &'w Workspace,
+        packages: &[OsString],
+        arguments: &CargoArgs,
+        output: &OutputArgs,
+        is_provisional: bool,
+    ) -> Result<Self, Error> {
+        if watch::applies(workspace, arguments) {
+            let wrapped = watch::prepare(workspace, arguments)?;
+            let mut command = wrapped.cargo(packages, arguments, output);
+            command.args(optimise::watched(workspace, arguments, is_provisional));
+            return Ok(Self { command, optimised: Vec::new(), lock: Some(wrapped) });
+        }
+        let (optimised, words) = optimise::unwatched(workspace, arguments, is_provisional);
+        let mut command = command(packages, arguments, output);
+        command.args(words);
+        Ok(Self { command, optimised, lock: None })
+    }
+}
 
 /// Builds what `arguments` select of `workspace`, `packages` being the words that select packages; binaries are sorted by id.
 pub(crate) fn build(
@@ -25,18 +56,8 @@ pub(crate) fn build(
     output: &OutputArgs,
 ) -> Result<Vec<TestBinary>, Error> {
     let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
-    if watch::applies(workspace, arguments) {
-        let words = optimise::watched(workspace, arguments);
-        return Ok(binaries(
-            workspace,
-            &watch::build(workspace, packages, arguments, output, words)?,
-            arguments,
-            is_wanted,
-        ));
-    }
-    let (mut optimised, words) = optimise::unwatched(workspace, arguments);
-    let mut command = command(packages, arguments, output);
-    command.args(words);
+    let Call { command, mut optimised, lock: _lock } =
+        Call::new(workspace, packages, arguments, output, optimise::is_provisional(workspace, arguments))?;
     let products = run_cargo(command)?;
     let was_fresh = |package: &str| products.libraries.get(&package.replace('-', "_")).copied();
     optimised.retain(|package| was_fresh(package).is_some());

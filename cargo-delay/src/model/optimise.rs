@@ -1,7 +1,7 @@
 //! Has cargo optimise the engine and the code under test in a debug build, once a search needs that.
 //!
 //! Most first tests end in milliseconds, while optimising takes minutes. So a target directory starts with a *provisional* build,
-//! which is not optimised. `run/rounds.rs` decides when that build is too slow, and a file then tells all later builds.
+//! which is not optimised. `run/provisional.rs` decides when that build is too slow. Once the optimised build exists, a file tells all later builds.
 
 use crate::{
     build::{workspace::Workspace, wrapper::write},
@@ -17,12 +17,8 @@ use std::{
     ffi::OsString,
     fs,
     path::{Path, PathBuf},
-    time::Duration,
 };
 use toml::{Table, Value};
-
-/// How long all the delay tests of a run may take in a provisional build.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The file whose existence says that builds are optimised. No package can have this name.
 fn marker(workspace: &Workspace) -> PathBuf {
@@ -43,10 +39,13 @@ pub(crate) fn request(workspace: &Workspace) -> Result<(), Error> {
 }
 
 /// For a build without hooks: the packages to optimise, and the arguments for cargo. Cargo ignores packages that the build lacks.
-pub(super) fn unwatched(workspace: &Workspace, arguments: &CargoArgs) -> (Vec<&'static str>, Vec<OsString>) {
+pub(super) fn unwatched(
+    workspace: &Workspace,
+    arguments: &CargoArgs,
+    is_provisional: bool,
+) -> (Vec<&'static str>, Vec<OsString>) {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
-    let is_wanted = !is_provisional(workspace, arguments);
-    let is_open = |package: &&str| is_wanted && settings.leaves_open(arguments.profile(), package);
+    let is_open = |package: &&str| !is_provisional && settings.leaves_open(arguments.profile(), package);
     let packages: Vec<&str> = ENGINE.into_iter().chain(SOLVER).filter(is_open).collect();
     let words = packages.iter().flat_map(|package| settings.words(package)).collect();
     (packages, words)
@@ -57,13 +56,13 @@ pub(super) fn unwatched(workspace: &Workspace, arguments: &CargoArgs) -> (Vec<&'
 /// That build shares nothing with `cargo test`, so it has its own settings for the engine. The code under test is optimised
 /// with the engine: the members of the workspace, and the API that they call at every step. Other dependencies keep their level,
 /// because most of them never run in a search. A debugger needs the members unoptimised.
-pub(super) fn watched(workspace: &Workspace, arguments: &CargoArgs) -> Vec<OsString> {
+pub(super) fn watched(workspace: &Workspace, arguments: &CargoArgs, is_provisional: bool) -> Vec<OsString> {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
     let engine = || ENGINE.into_iter().chain(SOLVER);
     // Users neither edit nor debug our packages, even if cargo finds them by a path.
     let ours = PACKAGES.into_iter().flat_map(|package| ["debug", "incremental"].map(|key| word(package, key, "false")));
     let common = ours.chain(settings.build_script_word());
-    if is_provisional(workspace, arguments) {
+    if is_provisional {
         return common.chain(engine().map(|package| word(package, "opt-level", "0"))).collect();
     }
     let members = workspace.members().into_iter().filter(|member| !arguments.is_debugged && !PACKAGES.contains(member));

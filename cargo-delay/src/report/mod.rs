@@ -77,6 +77,10 @@ impl<'a, W: Write> Report<'a, W> {
                 meter.hidden(|| terminal.minimising(&tests[index], &failing)).map_err(Error::Output)?;
             }
             RunEvent::Postponed(index) => drop(self.running.remove(&index)),
+            RunEvent::Optimising => {
+                let Self { terminal, meter, .. } = self;
+                meter.hidden(|| terminal.optimising()).map_err(Error::Output)?;
+            }
             RunEvent::Rebuilding => self.meter.end(),
             RunEvent::Rebuilt(time) => {
                 self.started += time;

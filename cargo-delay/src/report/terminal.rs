@@ -95,6 +95,15 @@ impl<W: Write> Terminal<W> {
         writeln!(self.out, "{} {}", label("Running", GOOD), truncate_str(line, COLUMNS - INDENT.len(), ".."))
     }
 
+    /// The optimised build of the delay tests starts in the background.
+    pub(crate) fn optimising(&mut self) -> io::Result<()> {
+        if self.verbosity == Verbosity::Quiet {
+            return Ok(());
+        }
+        let text = "the search in the background; this can take minutes, and the tests go on meanwhile";
+        writeln!(self.out, "{} {text}", label("Optimising", GOOD))
+    }
+
     /// A failure whose report is still to come.
     pub(crate) fn minimising(&mut self, test: &Test, Failing { text, elapsed_ms }: &Failing) -> io::Result<()> {
         if self.verbosity == Verbosity::Quiet {
@@ -216,7 +225,13 @@ impl<W: Write> Terminal<W> {
         for warning in story.warnings.iter().filter(|warning| !said.contains(warning.as_str())) {
             self.details(&format!("{WARNING}warning{WARNING:#}: {warning}"))?;
         }
-        for Pin { name, state, path } in &story.pins {
+        self.pins(run)
+    }
+
+    /// What has become of the test's pins. The pins that need no attention are only counted, unless the output is verbose.
+    fn pins(&mut self, run: &TestRun) -> io::Result<()> {
+        let (mut passing, mut failing) = (0, 0);
+        for Pin { name, state, path } in &run.story.pins {
             let words = match state {
                 // If the search fails, the bug may only have moved.
                 PinState::Fixed if matches!(run.status(), Status::Passed | Status::Unfinished) => {
@@ -225,17 +240,23 @@ impl<W: Write> Terminal<W> {
                 }
                 PinState::Fails if run.status() == Status::Failed => "fails",
                 PinState::Pending => "waits to be accepted",
-                _ if self.verbosity != Verbosity::Verbose => continue,
+                PinState::Stale { .. } if self.verbosity == Verbosity::Verbose => "no longer applies",
                 // A note or a warning says more.
-                PinState::Dormant { .. } | PinState::Undecided { .. } => continue,
+                PinState::Dormant { .. } | PinState::Stale { .. } | PinState::Undecided { .. } => continue,
+                _ if self.verbosity != Verbosity::Verbose => {
+                    *(if *state == PinState::Fails { &mut failing } else { &mut passing }) += 1;
+                    continue;
+                }
                 PinState::Passes | PinState::Fixed => "passes",
                 PinState::Fails => "still fails",
-                PinState::Stale { .. } => "no longer applies",
             };
             let path = self.shown(path).to_owned();
             self.details(&format!("pinned trace {name} {words}: {path}"))?;
         }
-        Ok(())
+        let counts = [(passing, "pin passes", "pins pass"), (failing, "pin still fails", "pins still fail")];
+        let counts =
+            counts.iter().filter(|(count, ..)| *count > 0).map(|(count, one, many)| plural_of(*count, one, many));
+        self.details(&counts.collect::<Vec<_>>().join(", "))
     }
 
     /// One finding. Its report begins with its title, and ends with the command that replays it.

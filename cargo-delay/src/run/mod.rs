@@ -9,6 +9,7 @@ pub(crate) mod idle_cores;
 pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
+pub(crate) mod provisional;
 pub(crate) mod rounds;
 pub(crate) mod strict;
 mod watchdog;
@@ -19,7 +20,7 @@ use crate::{
         backstop::Excess,
         family::Family,
         interrupt::{Interrupt, Wish},
-        outcome::{End, Leave, Position, Story, TestRun},
+        outcome::{End, Leave, Position, Status, Story, TestRun},
         output::Output,
         watchdog::Watchdog,
     },
@@ -71,8 +72,23 @@ pub(crate) struct Plan<'a> {
     pub(crate) on_failure: OnFailure,
     /// Heard while tests run.
     pub(crate) interrupt: &'a Interrupt,
-    /// Set for a provisional build. A delay test that is still running then, or whose own time has run out, is postponed and halts the run.
-    pub(crate) cutoff: Option<Instant>,
+    /// Set if the tests are of a provisional build. A test that runs out of time without a finding is then postponed.
+    pub(crate) provisional: Option<&'a Provisional>,
+}
+
+/// How far the build is that replaces a provisional one.
+#[derive(Debug, Default)]
+pub(crate) struct Provisional {
+    /// The optimised build has started, so further tests leave it half of their cores.
+    is_building: AtomicBool,
+    /// The optimised build has ended. No further test starts, and the running tests are postponed unless they have a finding.
+    is_superseded: AtomicBool,
+}
+
+impl Provisional {
+    fn is_superseded(&self) -> bool {
+        self.is_superseded.load(Ordering::Relaxed)
+    }
 }
 
 impl Plan<'_> {
@@ -104,12 +120,29 @@ pub(crate) enum RunEvent {
     Postponed(usize),
     /// A test ended.
     Ended(usize, Box<TestRun>),
+    /// The optimised build of the delay tests starts in the background.
+    Optimising,
     /// The tests are being built again, and cargo writes to the terminal.
     Rebuilding,
     /// That build has ended, after this time.
     Rebuilt(Duration),
     /// Nothing, for a while.
     Quiet,
+}
+
+impl RunEvent {
+    /// Replaces the test's place in its plan by the place that `index_of` gives.
+    fn renumbered(mut self, index_of: impl FnOnce(usize) -> usize) -> Self {
+        if let Self::Started(at)
+        | Self::Progress(at, _)
+        | Self::Failing(at, _)
+        | Self::Postponed(at)
+        | Self::Ended(at, _) = &mut self
+        {
+            *at = index_of(*at);
+        }
+        self
+    }
 }
 
 /// Runs the plan and tells `tell`, on this thread. Ends with the first error, and after that starts nothing.
@@ -149,7 +182,7 @@ pub(crate) fn each(tests: &[Test], request: Request, interrupt: &Interrupt) -> R
         cores: 1,
         on_failure: OnFailure::GoOn,
         interrupt,
-        cutoff: None,
+        provisional: None,
     };
     let mut runs = Vec::new();
     run(&plan, |event| {
@@ -206,11 +239,15 @@ fn work(
 ) {
     // A send fails only if nobody listens any more; `abandoned` then ends the loop.
     let tell = |happening| drop(sender.send(happening));
-    while control.wish() == Wish::GoOn && !control.halted.load(Ordering::Relaxed) {
+    let is_halted =
+        || control.halted.load(Ordering::Relaxed) || plan.provisional.is_some_and(Provisional::is_superseded);
+    while control.wish() == Wish::GoOn && !is_halted() {
         let index = next.fetch_add(1, Ordering::Relaxed);
         let Some(test) = plan.tests.get(index) else { return };
         tell(Ok(RunEvent::Started(index)));
+        let shares_cores = plan.provisional.is_some_and(|it| it.is_building.load(Ordering::Relaxed));
         let overrides = Overrides {
+            jobs: plan.overrides.jobs.map(|jobs| if shares_cores { jobs.div_ceil(2) } else { jobs }),
             beyond_bound: test.beyond_bound.map(str::to_owned).or_else(|| plan.overrides.beyond_bound.clone()),
             accepted_findings: test.accepted_findings.clone(),
             ..plan.overrides.clone()
@@ -228,16 +265,13 @@ fn work(
                 tell(Ok(RunEvent::Failing(index, failing)));
             }
         };
-        let cutoff = plan.cutoff.filter(|_| test.unchanged.is_none());
         match request
             .save(&files.request)
             .map_err(|error| Error::File { path: files.request.clone(), error })
-            .and_then(|()| execute(test, &files, control, cutoff, &on_news))
+            .and_then(|()| execute(test, &files, control, plan.provisional, &on_news))
         {
             Ok(run) => {
-                let is_fatal = plan.on_failure == OnFailure::Stop && !run.status().is_success();
-                let halts = if run.story.is_postponed { cutoff.is_some() } else { is_fatal };
-                if halts {
+                if plan.on_failure == OnFailure::Stop && !run.status().is_success() && !run.story.is_postponed {
                     control.halted.store(true, Ordering::Relaxed);
                 }
                 tell(Ok(RunEvent::Ended(index, Box::new(run))));
@@ -271,7 +305,7 @@ fn execute(
     test: &Test,
     files: &Files,
     control: &Control<'_>,
-    cutoff: Option<Instant>,
+    provisional: Option<&Provisional>,
     on_news: &dyn Fn(&mut Story, Option<Progress>),
 ) -> Result<TestRun, Error> {
     let unusable = |error| Error::File { path: files.events.clone(), error };
@@ -292,7 +326,8 @@ fn execute(
             break (status, None);
         }
         let excess = Excess::of(&story, &mut family);
-        is_cut_off = stop.since.is_none() && cutoff.is_some_and(|cutoff| Instant::now() >= cutoff);
+        is_cut_off =
+            stop.since.is_none() && story.findings.is_empty() && provisional.is_some_and(Provisional::is_superseded);
         if excess.is_some() || is_cut_off {
             family.kill();
             break (child.kill().and_then(|()| child.wait()).map_err(failed)?, excess);
@@ -308,9 +343,13 @@ fn execute(
         (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),
         (None, None) => (end(status), Leave::Undisturbed),
     };
-    let is_too_slow = cutoff.is_some() && (is_cut_off || excess == Some(Excess::Time) || story.has_run_out_of_time());
-    story.is_postponed = is_too_slow && leave != Leave::Stopped || story.is_postponed && leave == Leave::Undisturbed;
-    Ok(TestRun { story, end, leave, elapsed: started.elapsed(), output: output.text() })
+    let is_too_slow =
+        provisional.is_some() && (is_cut_off || excess == Some(Excess::Time) || story.has_run_out_of_time());
+    story.is_postponed &= leave == Leave::Undisturbed;
+    let mut run = TestRun { story, end, leave, elapsed: started.elapsed(), output: output.text() };
+    let has_failure = matches!(run.status(), Status::Failed | Status::ExpectedFailure);
+    run.story.is_postponed |= is_too_slow && leave != Leave::Stopped && !has_failure;
+    Ok(run)
 }
 
 fn end(status: ExitStatus) -> End {
@@ -404,7 +443,7 @@ impl EventFile {
 #[cfg(unix)]
 pub(crate) mod tests {
     use super::*;
-    use crate::{run::outcome::Status, suite::discover::tests::test};
+    use crate::suite::discover::tests::test;
     use std::{os::unix::fs::PermissionsExt as _, sync::Arc};
 
     pub(crate) const STARTED: &str = r#"{"seq":0,"type":"started","version":9,"test":"t","file":"f","line":1}"#;
@@ -431,7 +470,7 @@ pub(crate) mod tests {
             threads,
             on_failure,
             interrupt,
-            cutoff: None,
+            provisional: None,
         };
         let mut runs = Vec::new();
         run(&plan, |happening| {
@@ -497,7 +536,7 @@ pub(crate) mod tests {
             cores: 1,
             on_failure: OnFailure::GoOn,
             interrupt: &interrupt,
-            cutoff: None,
+            provisional: None,
         };
         let mut statuses = Vec::new();
         run(&plan, |happening| {

@@ -111,7 +111,11 @@ impl Story {
             Event::Progress(progress) => self.progress = Some(progress),
             Event::Finding(finding) => self.found(finding),
             Event::SetAside(failure) => push_bounded(&mut self.set_aside, failure),
-            Event::Pin(pin) => push_bounded(&mut self.pins, pin),
+            Event::Pin(pin) => {
+                // A pin that has passed is reported again if the test's search finds its failure.
+                self.pins.retain(|known| known.path != pin.path);
+                push_bounded(&mut self.pins, pin);
+            }
             Event::Replayed(replayed) => self.replayed = Some(replayed),
             Event::Warning { text } => push_bounded(&mut self.warnings, text),
             Event::Note { text } => push_bounded(&mut self.notes, text),

@@ -34,6 +34,17 @@ pub(crate) struct Test {
 }
 
 impl Test {
+    /// Moves the test to its binary in a new build.
+    pub(crate) fn renew(&mut self, rebuilt: &[Self]) {
+        let Self { binary, unchanged, .. } = self;
+        let is_same = |new: &&Self| new.binary.id == binary.id && new.unchanged.is_some() == unchanged.is_some();
+        let Some(new) = rebuilt.iter().find(is_same) else { return };
+        binary.clone_from(&new.binary);
+        if let (Some(job), Some(new)) = (unchanged, &new.unchanged) {
+            job.optimised.clone_from(&new.optimised);
+        }
+    }
+
     /// The name for people, unique in a workspace: binary and test.
     pub(crate) fn label(&self) -> String {
         format!("{} {}", self.binary.id, self.record.path)

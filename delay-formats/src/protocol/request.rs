@@ -113,6 +113,7 @@ mod tests {
             resume: Some(true),
             inconclusive: Some("deny".to_owned()),
             beyond_bound: Some("off".to_owned()),
+            time_factor: Some(16),
             accepted_findings: vec!["beyond-bound: deadlock".to_owned()],
         }
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The two ways.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Forever {
     /// It comes back to a state: a proof.
     Loop(Lasso),
@@ -12,7 +12,7 @@ pub enum Forever {
 }
 
 /// Where the loop of a lasso lies in an execution that goes around it twice and ends there.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Lasso {
     /// Choices before the loop.
     pub start: u32,

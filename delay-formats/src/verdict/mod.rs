@@ -191,6 +191,11 @@ impl Violation {
         }
     }
 
+    /// The first line of the violation's text.
+    pub fn title(&self) -> String {
+        self.to_string().lines().next().unwrap_or_default().to_owned()
+    }
+
     /// Whether a minimised execution shows the same failure: same kind, and same place or speaker.
     pub fn is_like(&self, other: &Self) -> bool {
         match (self, other) {

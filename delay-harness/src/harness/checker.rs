@@ -2,12 +2,13 @@
 
 use super::{
     body::{Erased, Outcome},
-    config::{BeyondBound, Config, Expect, Flavor, Inconclusive, Resolved},
+    bound::BeyondBound,
+    config::{Config, Expect, Flavor, Inconclusive, Resolved},
     failure,
     plan::pin::Tried,
     quiet::Prints,
     report::Report,
-    session::{Session, Shown, Work},
+    session::{Session, Shown, Standing, Work},
     setup::{OwnExplorer, Setup, with_session},
     warn,
 };
@@ -91,13 +92,20 @@ impl Checker {
         self
     }
 
-    /// What a failure with more delays than [`max_delays`](Self::max_delays) leads to. By default it causes a warning.
+    /// What a failure with more delays than [`max_delays`](Self::max_delays) leads to. The default is [`Self::beyond_bound_auto`].
     ///
     /// With [`BeyondBound::Deny`], [`Report::failure`] holds such a failure unless the search finds one within the bound.
-    /// The report's `coverage` and `stop` still describe the search within the bound.
-    #[must_use]
     pub const fn beyond_bound(mut self, level: BeyondBound) -> Self {
-        self.config.beyond_bound = level;
+        self.config.beyond_bound = Some(level);
+        self
+    }
+
+    /// Counts a failure as within [`max_delays`](Self::max_delays) if its minimised schedule has at most that many deviations.
+    ///
+    /// Each stall or fault is one deviation, however many delays it takes. A failure with more deviations only causes a warning.
+    #[must_use]
+    pub const fn beyond_bound_auto(mut self) -> Self {
+        self.config.beyond_bound = None;
         self
     }
 
@@ -454,7 +462,7 @@ impl Checker {
     }
 
     /// Checks a test body and says what was covered and found. Saves nothing, and does not panic for what it finds.
-    /// Prints only the warning about a failure [beyond the bound](Self::beyond_bound).
+    /// Prints only warnings about failures that the report does not hold, such as one [beyond the bound](Self::beyond_bound).
     ///
     /// # Panics
     /// If a setting cannot be: an unknown explorer, say.
@@ -510,13 +518,18 @@ pub(super) fn check<'b>(
     body: &'b Body<'b>,
     work: Work<'_>,
 ) -> Report {
-    let (mut report, risk) =
-        by_itself(checker, own, body, work, |session, explorer| (session.explore(explorer), session.risk.take()));
+    let (mut report, risk) = by_itself(checker, own, body, work, |session, explorer| {
+        let report = session.explore(explorer);
+        for note in session.notes_on_other_failures(&report) {
+            warn::once(&format!("warning: {note}"));
+        }
+        (report, session.risks.smallest.take())
+    });
     match risk {
-        Some(risk) if checker.config.beyond_bound == BeyondBound::Deny => report.failure = Some(risk),
+        Some(risk) if checker.config.bound().is_denied() => report.failure = Some(risk),
         Some(risk) => warn::once(&format!(
             "warning: {}: {}\n  with `.beyond_bound(BeyondBound::Deny)`, the Checker reports this failure",
-            checker.config.excess(risk.trace.delays),
+            checker.config.bound().excess(risk.distance()),
             failure::title(&risk)
         )),
         None => {}
@@ -561,7 +574,7 @@ fn by_itself<'b, T: Send>(
         prints: Prints::Unwanted,
         on_failure: &|_| {},
         on_risk: &|_| {},
-        is_accepted: &|_| false,
+        standing: &|_| Standing::New,
         checkpoint: None,
     };
     with_session(&setup, work, run).unwrap_or_else(|error| panic!("{error}"))

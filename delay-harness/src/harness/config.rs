@@ -3,13 +3,16 @@
 //! Precedence: flag (through the request) > `DELAY_*` variable > attribute > default. For `inconclusive` and for
 //! `beyond_bound = "off"`, the attribute comes first, as with lints.
 
-use super::{checkpoint, checkpoint::Place};
+use super::{
+    bound::{BeyondBound, Bound},
+    checkpoint::{self, Place},
+};
 use delay_core::live::Options;
 use delay_explorers::search::strategies::Parts;
 use delay_formats::{
     limits,
     overrides::{REPLAY_ENV, STOP_AT_ENV, variable},
-    protocol::{BEYOND_BOUND, ErrorKind, INCONCLUSIVE, Overrides},
+    protocol::{ErrorKind, INCONCLUSIVE, Overrides},
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
         Panics, Plan, Reduction, Settings, Shard, Waiting, either,
@@ -64,31 +67,6 @@ impl FromStr for Inconclusive {
     }
 }
 
-/// What a test does about failures with more delays than its `max_delays`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum BeyondBound {
-    /// Samples may exceed the bound. A failure there is reported as a risk, and does not fail the test.
-    #[default]
-    Warn,
-    /// Samples may exceed the bound, and a failure there fails the test.
-    Deny,
-    /// No sample exceeds the bound.
-    Off,
-}
-
-impl FromStr for BeyondBound {
-    type Err = ConfigError;
-
-    fn from_str(text: &str) -> Result<Self, ConfigError> {
-        match text {
-            "warn" => Ok(Self::Warn),
-            "deny" => Ok(Self::Deny),
-            "off" => Ok(Self::Off),
-            _ => Err(ConfigError::new("beyond_bound", text, &either(&BEYOND_BOUND))),
-        }
-    }
-}
-
 /// The settings of one test.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Config {
@@ -99,7 +77,8 @@ pub(super) struct Config {
     /// The strategies and stages of the default search that run.
     pub(super) parts: Parts,
     pub(super) max_delays: Option<u32>,
-    pub(super) beyond_bound: BeyondBound,
+    /// `None` for "auto". `BeyondBound` is public and exhaustive, so a further variant would be a breaking change.
+    pub(super) beyond_bound: Option<BeyondBound>,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
     pub(super) granularity: Granularity,
@@ -149,7 +128,7 @@ impl Config {
         plan: Plan::DEFAULT,
         parts: Parts::ALL,
         max_delays: None,
-        beyond_bound: BeyondBound::Warn,
+        beyond_bound: None,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,
         granularity: Granularity::Send,
@@ -198,15 +177,9 @@ impl Config {
         }
     }
 
-    /// Compares the delays of a failure beyond the bound with that bound.
-    pub(super) fn excess(&self, delays: u64) -> String {
-        let bound = self.max_delays.unwrap_or_else(|| crate::bug!("a failure exceeds a bound that is not set"));
-        format!("a schedule with {delays} delays fails, but `max_delays` is {bound}")
-    }
-
-    /// The time that the baseline may take before the budget begins. It counts against a budget that the user has set.
-    pub(super) fn baseline_time(&self) -> Option<Duration> {
-        (!self.has_own_budget).then(|| Duration::from_secs(limits::BASELINE_SECONDS).max(self.budget))
+    /// Mode "random" ignores `max_delays`.
+    pub(super) fn bound(&self) -> Bound {
+        Bound { max_delays: self.max_delays.filter(|_| self.mode != Algorithm::Random), level: self.beyond_bound }
     }
 
     /// Whether a search may end before its time is up. A test that sets a limit wants it used, and `deny` asks for a search that finished.
@@ -228,6 +201,8 @@ pub(super) struct Resolved {
     /// The limit of the whole run, and how many processes share it. No attribute sets these.
     run_memory: Option<u64>,
     processes: Option<u32>,
+    /// The search gets so many times its budget, to make up for a build that is not optimised.
+    time_factor: u32,
 }
 
 impl Resolved {
@@ -242,6 +217,7 @@ impl Resolved {
             accepted_findings: Vec::new(),
             run_memory,
             processes,
+            time_factor: 1,
         })
     }
 
@@ -255,8 +231,8 @@ impl Resolved {
         resolved.apply(overrides)?;
         let level = overrides.inconclusive.as_deref();
         resolved.config.inconclusive = config.inconclusive.or(level.map(str::parse).transpose()?);
-        if config.beyond_bound == BeyondBound::Off {
-            resolved.config.beyond_bound = BeyondBound::Off;
+        if config.beyond_bound == Some(BeyondBound::Off) {
+            resolved.config.beyond_bound = config.beyond_bound;
         }
         resolved.accepted_findings.clone_from(&overrides.accepted_findings);
         resolved.place = place(overrides)?;
@@ -278,7 +254,7 @@ impl Resolved {
             (config.reduction, config.plan.movers) = (*reduction, false);
         }
         if let Some(level) = overrides.beyond_bound.as_deref() {
-            config.beyond_bound = level.parse()?;
+            config.beyond_bound = (level != "auto").then(|| level.parse()).transpose()?;
         }
         config.max_delays = max_delays.or(config.max_delays);
         config.seed = seed.unwrap_or(config.seed);
@@ -289,6 +265,7 @@ impl Resolved {
         config.max_cache = max_cache.or(config.max_cache);
         self.run_memory = max_memory.or(self.run_memory);
         self.processes = processes.or(self.processes);
+        self.time_factor = overrides.time_factor.unwrap_or(self.time_factor);
         config.fingerprints = fingerprints.unwrap_or(config.fingerprints);
         if let Some(steps) = max_steps {
             let steps = u32::try_from(*steps).ok().filter(|steps| *steps > 0);
@@ -298,6 +275,17 @@ impl Resolved {
         config.jobs = jobs.unwrap_or(config.jobs);
         config.shard = shard.unwrap_or(config.shard);
         Ok(())
+    }
+
+    /// The time that the search may take.
+    pub(super) fn budget(&self) -> Duration {
+        self.config.budget.saturating_mul(self.time_factor)
+    }
+
+    /// The time that the baseline may take before the budget begins. `None` if the user has set a budget, which includes the baseline.
+    pub(super) fn baseline_time(&self) -> Option<Duration> {
+        let time = Duration::from_secs(limits::BASELINE_SECONDS).max(self.config.budget);
+        (!self.config.has_own_budget).then(|| time.saturating_mul(self.time_factor))
     }
 
     pub(super) fn options(&self) -> Options {
@@ -338,10 +326,11 @@ impl Resolved {
     pub(super) fn settings(&self) -> Settings {
         let Config { mode, max_delays, delta, cache, fingerprints, reduction, execution, samples, seed, .. } =
             self.config;
-        let Config { budget, max_states, max_cache, jobs, deterministic, shard, .. } = self.config;
+        let Config { max_states, max_cache, jobs, deterministic, shard, .. } = self.config;
         let (memory, run_memory, processes) =
             (self.config.max_memory.map(NonZeroU64::get), self.run_memory, self.processes);
-        let limits = Limits { time: Some(budget), states: max_states, cache: max_cache, memory, run_memory, processes };
+        let limits =
+            Limits { time: Some(self.budget()), states: max_states, cache: max_cache, memory, run_memory, processes };
         Settings {
             divides: true,
             plan: self.config.plan,

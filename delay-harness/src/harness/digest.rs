@@ -44,17 +44,14 @@ impl<'s> Digest<'s> {
         let mut listed: Vec<&Deviation> = self.story.deviations.iter().collect();
         listed.sort_by_key(|deviation| match &deviation.kind {
             Kind::Fault(_) | Kind::Recovery(_) => Reverse(Duration::MAX),
-            Kind::Pause(stall) => Reverse(stall.lasts),
+            Kind::Pause(Stall { lasts, .. }) | Kind::LateInput { lasts, .. } => Reverse(*lasts),
             Kind::EarlyTimer(_) | Kind::Choice(_) => Reverse(Duration::from_nanos(1)),
         });
         let others = listed.split_off(listed.len().min(DEVIATIONS_MAX));
         listed.sort_by_key(|deviation| deviation.step);
-        let mut rows = match self.story.deviations.len() {
-            0 => return Vec::new(),
-            all => vec![
-                Row::BLANK,
-                Row::verbatim(format!("{} from the default schedule:", count(all as u64, "deviation"))),
-            ],
+        let mut rows = match self.story.deviation_count {
+            _ if listed.is_empty() => return Vec::new(),
+            all => vec![Row::BLANK, Row::verbatim(format!("{} from the default schedule:", count(all, "deviation")))],
         };
         for deviation in listed {
             let (kind, what) = self.describe(deviation);
@@ -73,6 +70,14 @@ impl<'s> Digest<'s> {
             Kind::Recovery(at) => ("recovery", event(at)),
             Kind::EarlyTimer(at) => ("early timer", event(at)),
             Kind::Choice(at) => ("choice", event(at)),
+            Kind::LateInput { process, lasts, taken } => {
+                let how_long = if lasts.is_zero() { String::new() } else { format!(" for {lasts:?}") };
+                let until = taken.as_ref().map_or("the end".to_owned(), |at| {
+                    let event = &self.story.events[*at];
+                    format!("step {}, where it {}", event.step, event.action.first_line())
+                });
+                ("late input", format!("{process} leaves an input waiting{how_long}, until {until}"))
+            }
             Kind::Pause(Stall { process, lasts, until, after, .. }) => {
                 let site = after.and_then(|at| self.story.events[at].user_site());
                 let after = site.map(|site| format!(" after {}", short(&place(site)))).unwrap_or_default();

@@ -30,7 +30,7 @@ fn violation(failure: &Failure) -> &Violation {
 
 /// One line: what was violated.
 pub fn title(failure: &Failure) -> String {
-    violation(failure).to_string().lines().next().unwrap_or_default().to_owned()
+    violation(failure).title()
 }
 
 /// The whole report. `how` says how it was found, `replay` how to see it again.

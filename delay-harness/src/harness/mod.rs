@@ -8,6 +8,7 @@
 
 mod backtrace;
 mod body;
+mod bound;
 mod checker;
 mod checkpoint;
 mod config;
@@ -34,8 +35,9 @@ mod test;
 mod warn;
 
 pub use body::{Erased, Outcome};
+pub use bound::BeyondBound;
 pub use checker::Checker;
-pub use config::{BeyondBound, Expect, Flavor, Inconclusive};
+pub use config::{Expect, Flavor, Inconclusive};
 pub use measure::Measured;
 pub use observe::observe;
 pub use plan::pin::{PinStatus, Tried};

@@ -1,6 +1,7 @@
 //! What a test does with an explorer at hand: confirm and minimise a finding, or replay a trace.
 
 use super::{
+    bound::{BeyondBound, Bound, Distance},
     checkpoint::{Assumptions, Checkpoint},
     config::Expect,
     quiet,
@@ -63,6 +64,32 @@ impl Failure {
         let Replayed { trace, events, violation, story } = replayed.clone();
         Some(Self { trace, events, violation: violation?, story })
     }
+
+    /// The failure must have been minimised or narrated, because only those count its deviations.
+    pub(super) fn distance(&self) -> Distance {
+        Distance { delays: self.trace.delays, deviations: self.story.deviation_count }
+    }
+}
+
+/// What the user has already said about a failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    New,
+    /// A pin has recorded the failure, so it fails the test however many delays it has.
+    Pinned,
+    /// The settings file accepts the failure, so samples beyond `max_delays` ignore it.
+    Accepted,
+}
+
+/// The failures beyond `max_delays` that samples have found.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Risks {
+    /// The failure with the fewest deviations, which is reported unless the test fails.
+    pub(super) smallest: Option<Failure>,
+    /// One violation for each distinct failure.
+    pub(super) distinct: Vec<Violation>,
+    /// How many samples were minimised.
+    pub(super) minimised: u32,
 }
 
 /// A finding, run once more.
@@ -97,14 +124,14 @@ pub(super) struct Session<'s, 'b> {
     pub(super) budget: Budget<'s>,
     /// Called with each form of a failure, before it is minimised and after.
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
-    /// Samples may spend more delays than `max_delays`.
-    pub(super) samples_beyond_bound: bool,
+    pub(super) beyond_bound: Option<BeyondBound>,
     /// Like `on_failure`, for a failure beyond `max_delays`. The search goes on afterwards.
     pub(super) on_risk: &'s (dyn Fn(&Failure) + Sync),
-    /// Whether the samples beyond `max_delays` pass over a failure.
-    pub(super) is_accepted: &'s (dyn Fn(&Violation) -> bool + Sync),
-    /// The minimised failure beyond `max_delays`, if the search has found no failure within the bound.
-    pub(super) risk: Option<Failure>,
+    /// Whether the user has pinned or accepted a failure.
+    pub(super) standing: &'s (dyn Fn(&Violation) -> Standing + Sync),
+    pub(super) risks: Risks,
+    /// The titles of the failures that a sample has found, and that did not happen again when they were checked.
+    pub(super) unconfirmed: Vec<String>,
     pub(super) work: Work<'s>,
     pub(super) expect: Expect,
     pub(super) prints: Prints,
@@ -113,6 +140,10 @@ pub(super) struct Session<'s, 'b> {
 }
 
 impl<'b> Session<'_, 'b> {
+    pub(super) fn bound(&self) -> Bound {
+        Bound { max_delays: self.settings.max_delays, level: self.beyond_bound }
+    }
+
     pub(super) fn replay(&self, explorer: &AnyExplorer, trace: &Trace, shown: &Shown) -> Replayed {
         let unlimited = self.budget.unlimited();
         let meter = &mut unlimited.meter();
@@ -184,16 +215,22 @@ impl<'b> Session<'_, 'b> {
         let path = live.path().to_vec();
         // Otherwise the program is not deterministic, and the report keeps what was recorded.
         if live.violation().map(Violation::kind) == story.violation.as_ref().map(Violation::kind) {
-            *story = Story::of(&live, &deviations);
+            *story = Story { deviation_count: story.deviation_count, ..Story::of(&live, &deviations) };
             quiet::muted(|| story.explain(&mut live, explorer, &mut self.budget.allowance().meter()));
         }
         path
     }
 
     /// Makes a confirmed finding smaller, and passes the failure to `on_failure` before and after that.
-    pub(super) fn minimise(&mut self, explorer: &AnyExplorer, finding: &Finding, first: Failure) -> (Finding, Failure) {
+    pub(super) fn minimise(
+        &mut self,
+        explorer: &AnyExplorer,
+        finding: &Finding,
+        mut first: Failure,
+    ) -> (Finding, Failure) {
         // The assumptions no longer change, since a replay has to find this execution under the same ones.
         (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
+        first.story.deviation_count = quiet::muted(|| minimise::deviation_count(&self.program, explorer, finding));
         (self.on_failure)(&first);
         // In a program that never ends, each candidate that passes would run up to `max_steps`.
         let mut program = self.program;
@@ -201,12 +238,15 @@ impl<'b> Session<'_, 'b> {
         if finding.violation.forever().is_none() {
             program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
         }
-        let smallest = quiet::muted(|| minimise::minimise(program, explorer, finding.clone(), &self.budget));
+        let smallest =
+            quiet::muted(|| minimise::minimise(program, explorer, finding, self.settings.max_delays, &self.budget));
         if smallest == *finding {
             return (smallest, first);
         }
         match self.record(explorer, &smallest) {
-            Ok(Recorded { failure, doubts, relies_on_waker: None, .. }) if doubts.is_empty() => {
+            Ok(Recorded { mut failure, doubts, relies_on_waker: None, .. }) if doubts.is_empty() => {
+                failure.story.deviation_count =
+                    quiet::muted(|| minimise::deviation_count(&self.program, explorer, &smallest));
                 (self.on_failure)(&failure);
                 (smallest, failure)
             }

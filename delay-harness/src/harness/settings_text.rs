@@ -2,7 +2,10 @@
 //!
 //! Invariant: whatever decides which executions are visited is in it. What only decides how fast, in how much memory, or which of several findings is told, is not.
 
-use super::config::{BeyondBound, Config, Expect, Flavor, Resolved};
+use super::{
+    bound::BeyondBound,
+    config::{Config, Expect, Flavor, Resolved},
+};
 use delay_formats::{
     settings::{
         Delta, Execution, Inputs,
@@ -31,7 +34,7 @@ impl Resolved {
             ("explorer", word(&self.explorer)),
             ("mode", word(mode.name())),
             ("max_delays", max_delays.and_then(|most| number(most.into()))),
-            ("beyond_bound", word("off").filter(|_| beyond_bound == BeyondBound::Off)),
+            ("beyond_bound", word("off").filter(|_| beyond_bound == Some(BeyondBound::Off))),
             ("delta", if let Delta::By(delays) = delta { number(delays.into()) } else { word("rising") }),
             ("cache", word(cache.name())),
             ("fingerprints", number(fingerprints.bits().into())),

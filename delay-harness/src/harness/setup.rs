@@ -3,9 +3,9 @@
 use super::{
     body::Counted,
     checkpoint::Checkpoint,
-    config::{BeyondBound, Inconclusive, Resolved},
+    config::{Inconclusive, Resolved},
     quiet::{self, Prints},
-    session::{Failure, Session, Work},
+    session::{Failure, Risks, Session, Standing, Work},
 };
 use delay_core::{
     explorer::Explorer,
@@ -81,8 +81,8 @@ pub(super) struct Setup<'s, 'b> {
     pub(super) prints: Prints,
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
     pub(super) on_risk: &'s (dyn Fn(&Failure) + Sync),
-    /// Whether the samples beyond `max_delays` pass over a failure.
-    pub(super) is_accepted: &'s (dyn Fn(&Violation) -> bool + Sync),
+    /// Whether the user has pinned or accepted a failure.
+    pub(super) standing: &'s (dyn Fn(&Violation) -> Standing + Sync),
     pub(super) checkpoint: Option<&'s Checkpoint>,
 }
 
@@ -111,7 +111,7 @@ pub(super) fn with_session<T: Send>(
     quiet::install_hook();
     on_own_thread(|| {
         let budget = Budget::start(settings.limits, setup.interrupted, setup.progress).within(Room::new(&settings));
-        let baseline_time = resolved.config.baseline_time();
+        let baseline_time = resolved.baseline_time();
         #[cfg(feature = "test-hooks")]
         let (budget, baseline_time) = resolved.config.patient(&budget, baseline_time);
         let body = Counted::new(setup.body);
@@ -129,10 +129,11 @@ pub(super) fn with_session<T: Send>(
             explorer: explorer.to_owned(),
             budget,
             on_failure: setup.on_failure,
-            samples_beyond_bound: resolved.config.beyond_bound != BeyondBound::Off,
+            beyond_bound: resolved.config.beyond_bound,
             on_risk: setup.on_risk,
-            is_accepted: setup.is_accepted,
-            risk: None,
+            standing: setup.standing,
+            risks: Risks::default(),
+            unconfirmed: Vec::new(),
             prints: setup.prints,
             checkpoint: setup.checkpoint,
             work,

@@ -19,7 +19,7 @@ pub struct Deviation {
     pub kind: Kind,
 }
 
-/// The kinds of deviations. All but a pause have the index of their event.
+/// The kinds of deviations. Most have the index of their event.
 #[derive(Clone, Debug)]
 pub enum Kind {
     /// A fault is injected.
@@ -32,6 +32,15 @@ pub enum Kind {
     Choice(usize),
     /// A task could move, and does not.
     Pause(Stall),
+    /// A message or another input waits for so long, while its task does other things.
+    LateInput {
+        /// The name of the task.
+        process: String,
+        /// The virtual time that passes meanwhile.
+        lasts: Duration,
+        /// The index of the event in which the task takes the input, unless the execution ends first.
+        taken: Option<usize>,
+    },
 }
 
 /// A task could move, and does not.
@@ -61,6 +70,11 @@ fn describe(intervention: &Intervention, live: &Live<'_>, events: &[Event]) -> O
     let first = Some(events.partition_point(|event| event.step < step)).filter(|first| *first < events.len())?;
     let fault = (first..events.len()).take_while(|at| events[*at].step == step).find(|at| events[*at].is_fault());
     let kind = match intervention.effect {
+        Effect::Pause(pause) if pause.input.is_some() => Kind::LateInput {
+            process: live.label(intervention.mover),
+            lasts: Duration::from_nanos(pause.nanos),
+            taken: events.iter().position(|event| event.step > u64::from(pause.end)),
+        },
         Effect::Pause(pause) => {
             let process = live.label(intervention.mover);
             let is_own = |event: &Event| event.process == process;

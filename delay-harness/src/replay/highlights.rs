@@ -168,6 +168,7 @@ impl Story {
     fn around_deviations(&self) -> impl Iterator<Item = usize> {
         let events = self.deviations.iter().rev().flat_map(|deviation| match &deviation.kind {
             Kind::Pause(stall) => [stall.after, stall.before],
+            Kind::LateInput { taken, .. } => [*taken, None],
             Kind::Fault(at) | Kind::Recovery(at) | Kind::EarlyTimer(at) | Kind::Choice(at) => [Some(*at), None],
         });
         events.flatten()

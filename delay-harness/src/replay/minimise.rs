@@ -1,4 +1,4 @@
-//! Makes a counterexample small: fewest delays, then fewest faults, then fewest steps. Every candidate is run live.
+//! Makes a counterexample small: fewest deviations, then fewest delays, then fewest faults, then fewest steps. Every candidate is run live.
 //!
 //! The work is bounded by counts of states and candidates, so the result is the same on every machine unless the time
 //! budget runs out first. A failure with many deviations, or a dead end, is first shrunk by `simplify.rs`,
@@ -7,7 +7,7 @@
 //! Source: delta debugging over the deviations, after a search that is exact where it fits its bound: SES below the
 //! finding's number of delays.
 
-use super::simplify::simplify;
+use super::{interventions, simplify::simplify};
 use delay_core::live::{Options, Status, has_ever_returned};
 use delay_explorers::{
     any::AnyExplorer,
@@ -37,7 +37,14 @@ const SHIFTS_MAX: u32 = 400;
 /// Makes a finding smaller, as far as it goes within its bounds. A lasso stays as it is: it was built short, and what is
 /// left of its delays would be another loop. So does what was hot for too long: an execution with few delays is not fair,
 /// and to be hot for long says nothing there.
-pub fn minimise(program: Program<'_>, explorer: &AnyExplorer, finding: Finding, budget: &Budget<'_>) -> Finding {
+pub fn minimise(
+    program: Program<'_>,
+    explorer: &AnyExplorer,
+    finding: &Finding,
+    max_delays: Option<u32>,
+    budget: &Budget<'_>,
+) -> Finding {
+    let finding = finding.clone();
     if matches!(finding.violation, Violation::Lasso { .. } | Violation::Temperature { .. }) {
         return finding;
     }
@@ -51,15 +58,27 @@ pub fn minimise(program: Program<'_>, explorer: &AnyExplorer, finding: Finding, 
             .until_the_body_waits(&finding)
             .unwrap_or(finding);
     }
-    let simpler = is_tangled(&finding.deviations).then(|| simplified(&program, explorer, &finding, budget));
-    let finding = simpler.flatten().unwrap_or(finding);
+    let exceeds_bound = |finding: &Finding| max_delays.is_some_and(|bound| finding.delays() > bound);
+    let needs_simplifying = is_tangled(&finding.deviations) || exceeds_bound(&finding);
+    let simpler = needs_simplifying.then(|| simplified(&program, explorer, &finding, budget));
+    let simpler = simpler.flatten().unwrap_or(finding);
     let budget = &budget.allowance();
-    let finding = fewer_delays(&program, explorer, finding, budget);
+    let finding = fewer_delays(&program, explorer, simpler.clone(), budget);
     let mut smaller = Smaller { live: program.live(), explorer, meter: budget.meter(), best: finding };
     smaller.drop_deviations();
     smaller.spend_less();
     smaller.shift();
-    smaller.best
+    // Saving a few delays must not cost a deviation, because deviations decide whether the failure is within the bound.
+    let count = |finding| deviation_count(&program, explorer, finding);
+    if exceeds_bound(&smaller.best) && count(&simpler) < count(&smaller.best) { simpler } else { smaller.best }
+}
+
+/// How many deviations a finding has. If the finding does not repeat, each of its delays counts as one.
+pub fn deviation_count(program: &Program<'_>, explorer: &AnyExplorer, finding: &Finding) -> u64 {
+    let mut live = program.live();
+    live.set_recording(true);
+    let all = interventions::read(&mut live, explorer, &Position::of(finding));
+    all.map_or(finding.delays().into(), |all| interventions::count(&all))
 }
 
 fn simplified(

@@ -30,8 +30,7 @@ pub(super) fn simplify(
     driven.go_to(&Position::of(finding))?;
     let is_locked_out = driven.live.world().fairness().is_body_locked_out();
     let length = driven.at.steps.saturating_mul(2).saturating_add(EXTRA_STEPS);
-    let mut trials =
-        Trials { live, explorer, budget, like: &finding.violation, is_locked_out, length, delays_max: 0, steps: 0 };
+    let mut trials = Trials { live, explorer, budget, like: &finding.violation, is_locked_out, length, steps: 0 };
     let Violation::DeadEnd { at, .. } = finding.violation else {
         let first = trials.read(Position::of(finding), None)?;
         return trials.minimise(first).finding;
@@ -45,14 +44,13 @@ pub(super) fn simplify(
 struct Failing {
     interventions: Vec<Intervention>,
     at: Position,
-    faults: u32,
     /// `None` for the finding itself, and for a dead end, whose first step is not known yet.
     finding: Option<Finding>,
 }
 
 impl Failing {
-    fn size(&self) -> (usize, u32) {
-        (self.interventions.len(), Deviation::sum(&self.at.deviations))
+    fn size(&self) -> (u64, usize, u32) {
+        (interventions::count(&self.interventions), self.interventions.len(), Deviation::sum(&self.at.deviations))
     }
 }
 
@@ -64,17 +62,14 @@ struct Trials<'t, 'b> {
     is_locked_out: bool,
     /// The steps of each candidate.
     length: u32,
-    /// Fewer interventions are no gain if they are longer pauses, so only a candidate with fewer faults may have more delays than these.
-    delays_max: u32,
     steps: u64,
 }
 
 impl Trials<'_, '_> {
     fn minimise(&mut self, mut best: Failing) -> Failing {
-        self.delays_max = best.size().1;
         self.remove_orders(&mut best);
         self.remove_runs(&mut best);
-        while self.advance_faults(&mut best) || self.shorten_pauses(&mut best) {
+        while self.join_pauses(&mut best) || self.advance_faults(&mut best) || self.shorten_pauses(&mut best) {
             self.remove_runs(&mut best);
         }
         best
@@ -108,6 +103,17 @@ impl Trials<'_, '_> {
             }
             run = if run > 1 { run / 2 } else { usize::from(best.size() < before) };
         }
+    }
+
+    /// Tries to replace two pauses of one task by a longer one. Returns whether that has helped.
+    fn join_pauses(&mut self, best: &mut Failing) -> bool {
+        let all = best.interventions.clone();
+        let mut pairs = (0..all.len()).flat_map(|later| (0..later).map(move |earlier| (earlier, later)));
+        pairs.any(|(earlier, later)| {
+            all[earlier].joined_with(&all[later]).is_some_and(|joined| {
+                self.improve(best, &[&all[..earlier], &[joined], &all[earlier + 1..later], &all[later + 1..]].concat())
+            })
+        })
     }
 
     /// Tries each fault at the beginning of the interventions before it, which may only lead up to it. Returns whether that has helped.
@@ -145,15 +151,13 @@ impl Trials<'_, '_> {
             self.steps += u64::from(driven.at.steps) + 1;
             let (finding, at) = (driven.finding(), driven.at);
             let is_repeated = tried.replace(at.clone()).is_some_and(|tried| tried == at);
-            let has_fewer_faults = self.live.world().state.environment.faults() < best.faults;
-            if is_repeated || Deviation::sum(&at.deviations) > self.delays_max && !has_fewer_faults {
+            if is_repeated {
                 continue;
             }
             let finding = finding.filter(|found| found.violation.is_like(self.like));
             if (finding.is_some() || self.seems_dead(&at))
                 && let Some(smaller) = self.read(at, finding).filter(|it| it.size() < best.size())
             {
-                self.delays_max = self.delays_max.max(smaller.size().1);
                 *best = smaller;
                 return true;
             }
@@ -165,7 +169,7 @@ impl Trials<'_, '_> {
         self.live.set_recording(true);
         self.steps += u64::from(at.steps);
         let interventions = interventions::read(self.live, self.explorer, &at)?;
-        Some(Failing { interventions, at, faults: self.live.world().state.environment.faults(), finding })
+        Some(Failing { interventions, at, finding })
     }
 
     /// Whether the execution that has just come to this position is in a dead end like that of the finding.

@@ -39,6 +39,8 @@ pub struct Story {
     pub turns: Vec<Turn>,
     /// The same as faults, stalls and early timers. One of these can take many turns.
     pub deviations: Vec<deviations::Deviation>,
+    /// How many deviations count against `max_delays`. The end of a fault is listed above, but does not count.
+    pub deviation_count: u64,
     /// The indices of the events that lead to the failure.
     pub chain: BTreeSet<usize>,
     /// The indices of the earlier announcements with which the failure of a monitor or an invariant conflicts, the latest first.
@@ -138,6 +140,7 @@ impl Story {
         // This runs the failing execution once more, so `live` stands at its end again.
         let interventions = interventions::read(live, explorer, &end).unwrap_or_default();
         self.deviations = deviations::list(live, &interventions, &self.events);
+        self.deviation_count = interventions::count(&interventions);
         self.waits = afterwards::blocked(live, Some(&self.events));
         live.watch(None);
         let mut neighbours = Neighbours::new(live, explorer, meter, violation);

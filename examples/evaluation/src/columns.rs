@@ -11,7 +11,7 @@ mod newest_first;
 mod once_stable;
 
 use crate::bugs::{Family, Row, Version};
-use delay::{Algorithm, Cache, Expect, Measured, Mode, Reduction};
+use delay::{Algorithm, Cache, Measured, Mode, Reduction};
 use delay_explorers::search::strategies::{Part, Parts};
 use newest_first::NewestFirst;
 use once_stable::OnceStable;
@@ -42,7 +42,7 @@ pub(crate) enum Column {
     Small(Algorithm),
     /// `mode = "ses"` as a test has it, with movers, and with the portfolio's time.
     Patient,
-    /// A test with `explorer = "rtc", mode = "ses", max_delays = 3`. On a buggy version, a failure beyond the bound counts.
+    /// A test with `explorer = "rtc", mode = "ses", max_delays = 3`. Only a `FAIL` counts, and no `RISK`.
     Bounded,
     Portfolio,
     /// What `#[delay_test]` does.
@@ -158,10 +158,7 @@ impl Column {
             Self::Alone(algorithm, explorer) => alone(algorithm).explorer(explorer).measure(body),
             Self::Small(mode) => alone(mode).max_states(SMALL_STATES).measure(body),
             Self::Patient => base.algorithm(Algorithm::Ses).probes(false).measure(body),
-            Self::Bounded => {
-                let expect = if version == Version::Correct { Expect::Pass } else { Expect::Fail };
-                base.explorer("rtc").mode(Mode::Ses).max_delays(BOUND).expect(expect).measure(body)
-            }
+            Self::Bounded => base.explorer("rtc").mode(Mode::Ses).max_delays(BOUND).measure(body),
             Self::Portfolio => base.algorithm(Algorithm::Portfolio).measure(body),
             Self::Default => base.measure(body),
             Self::Without(part, _) => base.parts(Parts::ALL.without(part)).measure(body),

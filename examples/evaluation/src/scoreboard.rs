@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `only NAME`, `without NAME` | One strategy of the default search alone, or the search without one strategy or stage. |
 //! | `correct`, `correct NAME` | The default search, or another, on the fixed programs. A failure is an error. |
-//! | `ses rtc 3` | `explorer = "rtc", mode = "ses", max_delays = 3`. A failure beyond the bound counts as found. |
+//! | `ses rtc 3` | `explorer = "rtc", mode = "ses", max_delays = 3`. Only a `FAIL` counts as found, so the time includes minimising. |
 //! | `sometimes` | The default search with the `sometimes!` lines of `cluster/zookeeper`, on which that guidance was tuned. |
 
 use crate::{

@@ -72,6 +72,7 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             has_horizon: false,
             shard: Shard::WHOLE,
             may_exceed_bound: false,
+            has_long_stalls: false,
         };
         let (splitter, others) = (Splitter::default(), Vec::new());
         let mut resources = Resources {
@@ -79,6 +80,8 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
             baseline_budget: None,
             baseline: None,
             samples: 0,
+            restarts: 0,
+            unconfirmed: Vec::new(),
             splitter,
             others,
             parts: Parts::ALL,

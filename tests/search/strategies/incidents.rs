@@ -4,6 +4,7 @@ use delay::{
     BeyondBound, Checker, Faults, Mode,
     net::{Delivery, Network},
     node::Node,
+    sync::watch,
     task,
     time::{Duration, sleep, timeout},
 };
@@ -107,6 +108,80 @@ fn a_failure_beyond_the_bound_replays_and_leaves_the_claim_as_it_is() {
     assert_eq!(BOUNDED.replay(&trace, three_timeouts), trace);
 }
 
+/// Fails if the body stalls while its successor sleeps for 800 ms, in so many `ticks`.
+async fn lease(ticks: u32, is_endless: bool) {
+    let (give, owner) = watch::channel("a");
+    task::spawn(async move {
+        for _ in 0..ticks {
+            sleep(8 * TICK / ticks).await;
+        }
+        give.send_replace("b");
+        if is_endless {
+            loop {
+                sleep(TICK).await;
+            }
+        }
+    });
+    sleep(TICK / 2).await;
+    assert!(*owner.borrow() == "a", "a writes after its lease");
+}
+
+#[test]
+fn one_stall_counts_once_however_many_timers_fire_meanwhile() {
+    for is_endless in [false, true] {
+        for ticks in [1, 8] {
+            let failure = BOUNDED.check(|| lease(ticks, is_endless)).failure.expect("one stall is within the bound");
+            assert_eq!((failure.trace.delays, failure.story.deviation_count), (ticks.into(), 1));
+        }
+        for level in [BeyondBound::Warn, BeyondBound::Off] {
+            assert!(!BOUNDED.beyond_bound(level).check(|| lease(8, is_endless)).is_failure());
+        }
+    }
+}
+
+#[test]
+fn one_late_message_counts_once_however_many_others_overtake_it() {
+    let report = BOUNDED.check(async || {
+        let net = Network::new(Delivery::PerSender);
+        start_sender(&net, "ticker");
+        let (mut endpoint, other) = (net.endpoint("watcher"), net.endpoint("other"));
+        _ = other.send(net.address("watcher"), u32::MAX).await;
+        task::spawn(async move {
+            for overtaken in 0.. {
+                if endpoint.recv().await.message == u32::MAX {
+                    break;
+                }
+                assert!(overtaken < 4, "the message is late");
+            }
+            loop {
+                endpoint.recv().await;
+            }
+        });
+    });
+    let failure = report.failure.expect("one late message is within the bound");
+    assert!(failure.trace.delays > 1 && failure.story.deviation_count == 1, "{}", failure.trace.delays);
+}
+
+#[test]
+fn a_crash_and_its_restart_count_once() {
+    let checker = BOUNDED.faults(Faults::NONE.crash(1).restart(1)).parts(Parts::only(Part::Incidents));
+    let report = checker.check(async || {
+        let net = Network::new(Delivery::PerSender);
+        start_sender(&net, "sender");
+        let (mut endpoint, mut next) = (net.endpoint("watcher"), 0);
+        task::spawn(async move {
+            loop {
+                // While this timer runs, the default schedule never restarts the sender.
+                let Ok(mail) = timeout(2 * TICK, endpoint.recv()).await else { continue };
+                assert_eq!(mail.message, next, "the sender starts again");
+                next += 1;
+            }
+        });
+    });
+    let story = report.failure.expect("one crash is within the bound").story;
+    assert_eq!((story.deviations.len(), story.deviation_count), (2, 1));
+}
+
 #[test]
 fn no_sample_exceeds_a_bound_of_zero() {
     assert!(!BOUNDED.max_delays(0).beyond_bound(BeyondBound::Deny).check(three_timeouts).is_failure());
@@ -114,7 +189,7 @@ fn no_sample_exceeds_a_bound_of_zero() {
 
 #[test]
 fn a_failure_within_the_bound_is_still_found_after_a_risk() {
-    let report = BOUNDED.check(async || {
+    let report = BOUNDED.beyond_bound(BeyondBound::Warn).check(async || {
         three_timeouts().await;
         task::spawn(async {
             for _ in 0..1_000 {

@@ -16,14 +16,13 @@ mod reuse;
 
 use crate::{
     build::{
-        self, Products,
         instrument::{FRAME_POINTERS, READABLE, is_debuggable, is_supported, required_analysis},
         toolchain::hash,
         workspace::Workspace,
         wrapped::Wrapped,
         wrapper::{self, NO_LINTS, has, is_optimised, links, write},
     },
-    cli::{OutputArgs, cargo::CargoArgs},
+    cli::cargo::CargoArgs,
     exit::error::Error,
 };
 use delay_formats::profile::{ENGINE, SOLVER};
@@ -58,14 +57,8 @@ pub(crate) fn applies(workspace: &Workspace, arguments: &CargoArgs) -> bool {
     !arguments.unwatched && is_supported(workspace)
 }
 
-/// Builds them. `words` go to cargo too.
-pub(crate) fn build(
-    workspace: &Workspace,
-    packages: &[OsString],
-    arguments: &CargoArgs,
-    output: &OutputArgs,
-    words: Vec<OsString>,
-) -> Result<Products, Error> {
+/// Locks and prepares the directory of the build. The result makes the call of cargo.
+pub(super) fn prepare<'w>(workspace: &'w Workspace, arguments: &CargoArgs) -> Result<Wrapped<'w>, Error> {
     let passes: Vec<String> = passes::unoptimised().chain(passes::optimised()).collect();
     let stamp = |_: &Path| format!("{:?}", (FLAGS, OVERRULED, READABLE, &passes, sources()));
     let wrapped = Wrapped::lock(workspace, ".watched", DIRECTORY_ENV, stamp)?;
@@ -74,9 +67,7 @@ pub(crate) fn build(
         write(&path, text.as_bytes()).map_err(|error| Error::File { path, error })?;
     }
     wrapped.prove(&probe::PROBE, arguments, &[])?;
-    let mut command = wrapped.cargo(packages, arguments, output);
-    command.args(words);
-    build::run_cargo(command)
+    Ok(wrapped)
 }
 
 /// The arguments of this process are the compiler, perhaps behind a wrapper for the workspace, and its own.

@@ -70,6 +70,7 @@ impl Export {
             }
             RunEvent::Progress(_, _)
             | RunEvent::Postponed(_)
+            | RunEvent::Optimising
             | RunEvent::Rebuilding
             | RunEvent::Rebuilt(_)
             | RunEvent::Quiet => Ok(()),

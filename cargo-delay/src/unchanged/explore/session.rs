@@ -12,7 +12,10 @@ use delay_driver::{
     driver::{Driver, Runner as _},
     execution::Execution,
 };
-use delay_formats::protocol::{Emitter, ErrorKind, Overrides, Summary, Terms, Verdict};
+use delay_formats::{
+    protocol::{Emitter, ErrorKind, Overrides, Summary, Terms, Verdict},
+    trace::pin::Pin,
+};
 use std::{io, mem, path::Path, rc::Rc};
 
 /// The result of a request.
@@ -39,6 +42,8 @@ pub(super) struct Reported {
     pub(super) repetitions: usize,
     /// The titles of the failures and the risks.
     pub(super) titles: Vec<String>,
+    /// The pins that have recorded a failure, and whose own search has not shown that failure.
+    pub(super) passed_pins: Vec<Pin>,
 }
 
 pub(super) struct Session<'a> {

@@ -2,7 +2,7 @@
 
 use super::{
     finding::FOUND_BY_A_PIN,
-    saved_incident::{BEFORE_LABEL, incident_of},
+    saved_incident::{BEFORE_LABEL, incident_of, letters},
     server::print_output,
     session::{Ended, Session},
     story::{NEEDS_VARIABLES, Story, why::Why},
@@ -178,10 +178,13 @@ impl Session<'_> {
             return Err(io::Error::other(error));
         }
         let mut others = Vec::new();
-        for pin::Pin { name, path, trace } in pins.pins {
+        for pin in pins.pins {
             self.emitter.send(Event::Terms(self.terms.clone()));
-            let staged = self.stage(&incident_of(&trace)?, &trace)?;
-            self.tell_pin(name, self.judge_pin(&trace, &staged)?, &path);
+            let staged = self.stage(&incident_of(&pin.trace)?, &pin.trace)?;
+            let state = self.judge_pin(&pin.trace, &staged)?;
+            let has_passed = matches!(state, PinState::Passes | PinState::Fixed | PinState::Dormant { .. });
+            self.tell_pin(pin.name.clone(), state, &pin.path);
+            self.reported.passed_pins.extend((has_passed && pin.trace.verdict == trace::Verdict::Fail).then_some(pin));
             let Staged { run: (schedule, execution), fails, other_failures, .. } = staged;
             if fails && !self.add_failure(&Finding::new(schedule, execution, FOUND_BY_A_PIN))? {
                 return Ok(None);
@@ -189,6 +192,23 @@ impl Session<'_> {
             others.extend(other_failures.into_iter().map(|(schedule, _)| schedule));
         }
         Ok(Some(others))
+    }
+
+    /// Reports the pins as failing that have recorded the failure which a search has `found`. Returns whether there are any.
+    ///
+    /// A failure that needs a kind of risk which the pin did not need is another failure, even if it has the pin's message.
+    pub(super) fn blame_pins(&self, found: &Finding) -> io::Result<bool> {
+        let mut is_pinned = false;
+        for pin::Pin { name, path, trace } in &self.reported.passed_pins {
+            let (title, settings) = (trace.violation.first(), incident_of(trace)?.schedule.settings);
+            if found.risks.iter().all(|risk| risk.is_allowed_by(&settings))
+                && self.titled_story(&found.execution, title)?.has_title(title, letters)
+            {
+                self.tell_pin(name.clone(), PinState::Fails, path);
+                is_pinned = true;
+            }
+        }
+        Ok(is_pinned)
     }
 
     fn judge_pin(&self, trace: &Trace, staged: &Staged) -> io::Result<PinState> {

@@ -9,6 +9,7 @@ use crate::unchanged::settings_file::FILE;
 use delay_driver::{
     alone,
     execution::Execution,
+    minimise::Finding,
     phases,
     statement::Statement,
     survey::{Stop, Survey},
@@ -83,11 +84,14 @@ impl Session<'_> {
                 None => explored = explore(&mut self.driver, &mut survey),
             }
         }
-        while let Err(Stop::Failed(finding)) = &explored
-            && self.add_failure(finding)?
-        {
+        while let Err(Stop::Failed(finding)) = &explored {
+            self.blame_pins(finding)?;
+            if !self.add_failure(finding)? {
+                break;
+            }
             explored = explore(&mut self.driver, &mut survey);
         }
+        self.fail_for_pinned_risk(&mut survey)?;
         if let Some(pairs) = survey.pairs {
             self.emitter.send(Event::Pairs(pairs));
         }
@@ -110,6 +114,17 @@ impl Session<'_> {
             Ok(()) => self.conclude(survey),
             Err(stop) => self.stopped(stop),
         }
+    }
+
+    /// Turns the first risk that a pin has recorded into a failure of the test.
+    fn fail_for_pinned_risk(&mut self, survey: &mut Survey) -> io::Result<()> {
+        for at in 0..survey.risks.len() {
+            if self.reported.origins.is_empty() && self.blame_pins(&survey.risks[at])? {
+                let Finding { schedule, execution, origin, .. } = survey.risks.remove(at);
+                return self.add_failure(&Finding::new(schedule, execution, &origin)).map(drop);
+            }
+        }
+        Ok(())
     }
 
     /// Leaves the test open, and gives the number of each strategy's first failing schedule.

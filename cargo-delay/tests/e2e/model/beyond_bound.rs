@@ -1,11 +1,11 @@
-//! A failure with more delays than `max_delays` is a risk, which fails a test only if it is denied or pinned.
+//! A failure with more deviations than `max_delays` is a risk, which fails a test only if it is denied or pinned.
 
 use crate::support::project::Project;
 use std::sync::LazyLock;
 
 const LIBRARY: &str = include_str!("../fixtures/beyond_bound.rs");
 const TITLE: &str = "the client gave up";
-const EXCESS: &str = "delays fails, but `max_delays` is 1";
+const EXCESS: &str = "3 deviations fails, but `max_delays` is 1";
 const REPORT: [&str; 7] = [
     TITLE,
     "replay it with",
@@ -77,6 +77,15 @@ fn the_risk_is_replayed_pinned_and_set_in_the_settings_file() {
     project.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&[TITLE, "as recorded"]);
     project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
     project.delay(&["test", "warned"]).ends_with(100).says(&["FAIL", "pinned trace", TITLE]).does_not_say(EXCESS);
+
+    // The pin's incident is no longer enough, but a sample beyond the bound finds the pinned failure.
+    let mut edited = project.command(&["test", "warned"]);
+    edited.envs([("PATIENT", "1"), ("DELAY_BEYOND_BOUND", "warn")]);
+    project
+        .outcome(edited)
+        .ends_with(100)
+        .says(&["this is the failure of the pin delay-snapshots/beyond_kept__warned@", " fails: delay-snapshots/"])
+        .does_not_say("fixed:");
 }
 
 #[test]

@@ -31,7 +31,7 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     let edited = RING.replace("// one more step here", "delay::task::yield_now().await;");
     project.write("src/lib.rs", &edited);
     project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders", "replay TARGET/delay/pinned/pinned__elects@"]);
-    project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed", "same outcome, other steps"]);
+    project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed", "it fails again, with other steps"]);
     project.delay(&["pin", "--prune"]).ends_with(0);
     assert_eq!(text(), original);
     project.delay(&["pin", "--update"]).ends_with(0).says(&["Updated"]);
@@ -41,6 +41,8 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     project.delay(&["test"]).ends_with(0).says(&["PASS", "fixed: the pinned trace pinned__elects@"]);
     project.delay(&["pin", "--check"]).ends_with(0).says(&["1 pin checked, 0 found out of date"]);
 
+    project.write("src/lib.rs", &edited);
+    project.delay(&["pin", "--check"]).ends_with(0).says(&["Failing", "it fails again, as recorded"]);
     project.write("src/lib.rs", RING);
     project.delay(&BLIND).ends_with(100).says(&["FAIL", "pinned trace pinned__elects@", "two leaders"]);
 

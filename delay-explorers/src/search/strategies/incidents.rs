@@ -6,7 +6,6 @@
 
 use super::{
     Ended, Strategy, Turn,
-    risk::Judgement,
     shared::{Grain, Shared, steps_of},
     trial::{Interruption, Runner, Trial},
 };
@@ -20,7 +19,7 @@ use delay_core::{
     live::{Live, Options, has_restarted_timer},
     name::Histories,
 };
-use delay_formats::{coverage::Totals, limits::WARM_UP_STEPS_MAX, settings::splits::Class};
+use delay_formats::{limits::WARM_UP_STEPS_MAX, settings::splits::Class};
 
 /// The samples that outlive the longest wait get one step for so many of the other samples.
 const RUN_ON_ONE_IN: u64 = 6;
@@ -90,7 +89,7 @@ impl Series {
         (self.number, shared.coverage.probed) = (self.number + 1, shared.coverage.probed + 1);
         let bound = self.bound(shared);
         let length = Some(shared.facts.default_steps).filter(|steps| *steps < WARM_UP_STEPS_MAX);
-        let mut incident = Incident::new(self.number, random, &mut self.waits, length, bound.is_some());
+        let mut incident = Incident::new(random, &mut self.waits, length, bound.is_some());
         let mut trial = Trial::begin(live, shared, meter).bounded_by(bound);
         let is_long = self.number > RUN_ON_ONE_IN && self.long_steps * RUN_ON_ONE_IN < self.brief_steps;
         // Half of the long samples keep the faults that have not ended with the window.
@@ -134,16 +133,9 @@ impl<'s, 'b> Strategy<'s, 'b> for Incidents<'b> {
         if !self.series.exceeds_bound {
             return Ok(Turn { steps: runner.end_turn(shared, ran)?, is_done: false });
         }
-        let steps = shared.count_turn(&mut runner.live, &mut runner.counted);
-        let Err(interruption) = ran else { return Ok(Turn { steps, is_done: false }) };
-        if let Interruption::Spent(spent) = interruption {
-            return Err(shared.end(&program, spent.into(), &Totals::default()));
-        }
-        let ended = runner.interrupt(shared, interruption);
-        match shared.judge(*ended) {
-            Judgement::EndSearch(ended) => return Err(ended),
-            Judgement::EndSamples => self.runner = None,
-            Judgement::Retry(options) => self.runner = Some(new_runner(Program { options: *options, ..program })),
+        let (steps, next) = runner.end_turn_beyond_bound(shared, ran)?;
+        if next != Some(program.options) {
+            self.runner = next.map(|options| new_runner(Program { options, ..program }));
         }
         Ok(Turn { steps, is_done: self.runner.is_none() })
     }

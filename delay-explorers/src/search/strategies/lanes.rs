@@ -2,7 +2,8 @@
 //!
 //! A lane is a thread, or a copy of the process where executions would meet in statics.
 //!
-//! Invariant: the failure of a further lane counts only if it shows again in the first.
+//! A further lane ends at its first failure. The first lane repeats that failure between two turns, and goes on unless the failure
+//! ends the search. A failure that does not repeat is named in the result.
 
 use super::{
     Ended, Judgement, Resources, Samplers, end_search, sampling,
@@ -19,7 +20,7 @@ use delay_formats::{
     coverage::Conditions,
     hash::Fingerprint,
     settings::{Settings, splits::Splits},
-    verdict::{DeadEnd, Deviation, Forever},
+    verdict::{Conclusion, Deviation, Forever},
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -63,10 +64,11 @@ struct Failure {
     splits: Vec<u32>,
     reads_clock: bool,
     premises_are_given: bool,
-    /// The sample was free to exceed `max_delays`, so its failure does not end the other lanes.
+    /// The sample was free to exceed `max_delays`, so the harness has to judge its failure.
     exceeds_bound: bool,
     deviations: Vec<Deviation>,
-    dead_end: Option<DeadEnd>,
+    forever: Option<Forever>,
+    title: String,
 }
 
 /// The further lanes of a search. It has none if the exhaustive search uses the cores, or if its result must not depend on them.
@@ -86,13 +88,12 @@ pub(super) fn count<'s, 'b: 's>(shared: &mut Shared<'s, 'b>) -> Option<Lanes> {
     shared.facts.is_endless.then_some(Lanes::Threads(jobs - 1))
 }
 
-/// Runs the `first` lane here, and the others beside it. Setting `end` ends the budget of all.
+/// Runs the `first` lane here, and the others beside it.
 pub(super) fn run<'s, 'b>(
     lanes: Lanes,
     shared: &mut Shared<'s, 'b>,
-    end: &AtomicU64,
     resources: &Resources<'_>,
-    first: impl FnOnce(&mut Shared<'s, 'b>) -> Box<Ended>,
+    first: &mut Scheduler<'s, 'b>,
 ) -> Box<Ended> {
     let resources = Resources { splitter: shared.splitter.clone(), samples: 0, ..resources.clone() };
     let (program, explorer, settings) = (shared.program, shared.explorer.clone(), shared.settings);
@@ -108,54 +109,75 @@ pub(super) fn run<'s, 'b>(
         (own.budget, own.lacked, own.is_further_lane) = (budget.silent(), lacked, true);
         own.judge = &judge;
         own.tips.clone_from(&tips);
-        let Ended { outcome, options } = *Scheduler::new(sampling(&own, &resources.others), &resources).run(&mut own);
+        let Ended { outcome, options } =
+            *Scheduler::new(sampling(&own, &resources.others), &resources).run(&mut own, &mut |_| Ok(()));
         let failure = outcome.stop.finding().map(|finding| Failure {
             splits: options.splits.to_words(),
             premises_are_given: options.premises_are_given,
             reads_clock: options.premises.reads_clock,
             exceeds_bound: exceeds_bound.get(),
             deviations: finding.deviations.clone(),
-            dead_end: if let Some(Forever::DeadEnd(at)) = finding.violation.forever() { Some(at) } else { None },
+            forever: finding.violation.forever(),
+            title: finding.violation.title(),
         });
         Answer { samples: own.coverage.probed, conditions: program.body.conditions(), failure }
     };
-    let (ended, answers) = side_by_side(lanes, &budget, end, &further, || first(shared));
-    end.store(u64::MAX, Relaxed);
-    shared.coverage.probed += answers.iter().map(|answer| answer.samples).sum::<u64>();
-    for answer in &answers {
-        program.body.note_conditions(&answer.conditions);
+    let earliest = budget.elapsed() + HEAD_START;
+    let (mut ended, answers) = side_by_side(lanes, &budget, &further, |next_answer| {
+        first.run(shared, &mut |shared| {
+            let answer = (budget.elapsed() >= earliest).then(&mut *next_answer).flatten();
+            answer.and_then(|answer| count_answer(answer, shared)).map_or(Ok(()), |failure| confirm(failure, shared))
+        })
+    });
+    for answer in answers {
+        let failure = count_answer(answer, shared);
+        let has_no_result = ended.outcome.stop.is_open() || matches!(ended.outcome.stop, Conclusion::Refuted(_));
+        if let Some(Err(found)) = failure.filter(|_| has_no_result).map(|failure| confirm(failure, shared)) {
+            ended = found;
+        }
     }
-    let failures = answers.into_iter().filter_map(|answer| answer.failure).filter(|_| ended.outcome.stop.is_open());
-    failures.into_iter().find_map(|failure| confirm(failure, shared)).unwrap_or(ended)
+    ended
 }
 
-/// Repeats the failure of a further lane in the first. Returns the end of the search, if the failure ends it.
-fn confirm(failure: Failure, shared: &mut Shared<'_, '_>) -> Option<Box<Ended>> {
-    let Failure { splits, premises_are_given, reads_clock, exceeds_bound, deviations, dead_end } = failure;
+/// Adds the work of a further lane to that of the first. Returns the further lane's failure.
+fn count_answer(answer: Answer, shared: &mut Shared<'_, '_>) -> Option<Failure> {
+    shared.coverage.probed += answer.samples;
+    shared.program.body.note_conditions(&answer.conditions);
+    answer.failure
+}
+
+/// Repeats the failure of a further lane in the first. Returns an error if the failure ends the search.
+fn confirm(failure: Failure, shared: &mut Shared<'_, '_>) -> Result<(), Box<Ended>> {
+    let Some(ended) = repeat(&failure, shared) else {
+        shared.unconfirmed.push(failure.title);
+        return Ok(());
+    };
+    let judgement = if failure.exceeds_bound { shared.judge(*ended) } else { Judgement::EndSearch(ended) };
+    if let Judgement::EndSearch(ended) = judgement { Err(ended) } else { Ok(()) }
+}
+
+fn repeat(failure: &Failure, shared: &mut Shared<'_, '_>) -> Option<Box<Ended>> {
+    let Failure { premises_are_given, reads_clock, forever, .. } = *failure;
     let mut program = shared.program_of(Grain::Coarse);
-    program.options = Options { splits: Splits::from_words(&splits)?, premises_are_given, ..program.options };
+    program.options = Options { splits: Splits::from_words(&failure.splits)?, premises_are_given, ..program.options };
     program.options.premises.reads_clock = reads_clock;
     let mut live = program.live();
-    live.watch(dead_end.map(Forever::DeadEnd));
-    let ran = execute(&mut live, &shared.explorer, &deviations, None, &mut shared.budget.unlimited().meter());
-    let ended = (ran == Ran::Through(Status::Violated))
-        .then(|| shared.found(&program, finding(&live, deviations), &mut live))?;
-    drop(live);
-    if !exceeds_bound {
-        return Some(ended);
-    }
-    if let Judgement::EndSearch(ended) = shared.judge(*ended) { Some(ended) } else { None }
+    live.watch(forever);
+    let ran = execute(&mut live, &shared.explorer, &failure.deviations, None, &mut shared.budget.unlimited().meter());
+    (ran == Ran::Through(Status::Violated))
+        .then(|| shared.found(&program, finding(&live, failure.deviations.clone()), &mut live))
 }
 
+/// Runs the `further` lanes until `first` returns. `first` can poll for their answers, and the remaining answers are returned.
 #[expect(clippy::disallowed_methods, reason = "the lanes are joined here")]
 fn side_by_side<T>(
     lanes: Lanes,
     budget: &Budget<'_>,
-    end: &AtomicU64,
     further: &(dyn Fn(u32, &Budget<'_>) -> Answer + Sync),
-    first: impl FnOnce() -> T,
+    first: impl FnOnce(&mut dyn FnMut() -> Option<Answer>) -> T,
 ) -> (T, Vec<Answer>) {
-    let (listener, earliest) = (traced::listener(), (budget.elapsed() + HEAD_START).as_nanos() as u64);
+    let (listener, end) = (traced::listener(), &AtomicU64::new(u64::MAX));
+    let budget = &budget.ending_at(end);
     let lane = |number: u32, budget: &Budget<'_>| traced::silenced(listener.clone(), || further(number, budget));
     let stop = || end.store(0, Relaxed);
     let (threads, (copies, room)) = match lanes {
@@ -169,13 +191,7 @@ fn side_by_side<T>(
     let fork = |number| unsafe { Fork::start(&|| encoded(number), &stop) };
     let forks: Vec<Fork> = (0..copies).filter_map(fork).collect();
     let (sender, answers) = mpsc::channel();
-    let tell = |answer: Answer| {
-        end.fetch_min(
-            if answer.failure.as_ref().is_some_and(|it| !it.exceeds_bound) { earliest } else { u64::MAX },
-            Relaxed,
-        );
-        _ = sender.send(answer);
-    };
+    let tell = |answer: Answer| _ = sender.send(answer);
     let (ended, mut all) = thread::scope(|scope| {
         let (lane, tell, budget) = (&lane, &tell, budget);
         for number in 0..threads {
@@ -184,10 +200,11 @@ fn side_by_side<T>(
         for fork in &forks {
             scope.spawn(move || tell(postcard::from_bytes(&fork.answer()).unwrap_or_default()));
         }
-        let ended = first();
+        let mut taken = 0;
+        let ended = first(&mut || answers.try_recv().ok().inspect(|_| taken += 1));
         stop();
         forks.iter().for_each(Fork::stop);
-        let all: Vec<Answer> = forks.iter().map_while(|_| answers.recv_timeout(GRACE).ok()).collect();
+        let all: Vec<Answer> = forks.iter().skip(taken).map_while(|_| answers.recv_timeout(GRACE).ok()).collect();
         forks.iter().for_each(Fork::give_up);
         (ended, all)
     });
@@ -203,15 +220,15 @@ mod tests {
 
     #[test]
     fn each_lane_has_its_own_number_and_ends_with_the_first() {
-        let (end, interrupted) = (AtomicU64::new(u64::MAX), AtomicBool::new(false));
+        let interrupted = AtomicBool::new(false);
         let further = |number: u32, budget: &Budget<'_>| {
             while !budget.is_spent() {
                 thread::yield_now();
             }
             Answer { samples: number.into(), ..Answer::default() }
         };
-        let budget = Budget::start(Limits::default(), &interrupted, &|_, _| ()).ending_at(&end);
-        let ((), answers) = side_by_side(Lanes::Threads(2), &budget, &end, &further, || ());
+        let budget = Budget::start(Limits::default(), &interrupted, &|_, _| ());
+        let ((), answers) = side_by_side(Lanes::Threads(2), &budget, &further, |_| ());
         assert!(matches!(&answers[..], [one, other] if one.samples != other.samples), "{answers:?}");
     }
 }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `baseline.rs` | the default schedule, and one deviation of each kind at each place in the code |
 //! | `sweep.rs` | each fault at each step of the default schedule |
+//! | `stalls.rs` | under `max_delays`, one stall of any length at each place in the code |
 //! | `incidents.rs` | samples in which a few faults, pauses and slow links overlap |
 //! | `exhaustive.rs` | SES, which can visit every state |
 //! | `bounded.rs` | every schedule with few delays, up to a virtual time |
@@ -31,7 +32,7 @@
 //!
 //! - If the test names `mode = "ses"`, `max_delays` or `execution = "live"`, the search takes no random samples, except
 //!   incidents in a *cluster*: a program whose default schedule does not end and has no `checkpoint`, or is long under a `horizon`.
-//!   With `max_delays`, further incidents exceed that bound (`risk.rs`).
+//!   With `max_delays`, further incidents exceed that bound (`incidents.rs`).
 //!   `mode = "portfolio"` adds samplers and explorers instead.
 //! - If the test turns off `Checker::probes`, only the exhaustive strategy runs, and the bounded one joins it once an
 //!   execution is long.
@@ -68,6 +69,7 @@ mod risk;
 mod samples;
 mod scheduler;
 mod shared;
+mod stalls;
 mod sweep;
 mod trial;
 
@@ -89,6 +91,7 @@ use samples::Samples;
 pub use scheduler::search;
 pub use shared::Resources;
 use shared::Shared;
+use stalls::Stalls;
 use sweep::Sweep;
 
 /// All that decides which strategies run, and how many steps each gets.
@@ -115,6 +118,8 @@ pub struct Facts {
     pub shard: Shard,
     /// The test has `max_delays`, and samples may spend more.
     pub may_exceed_bound: bool,
+    /// A stall counts once against `max_delays`, although it costs a delay for each of the program's timers that fires meanwhile.
+    pub has_long_stalls: bool,
 }
 
 /// With a `horizon`, a default schedule of so many steps is taken to be too long for an exhaustive search.
@@ -237,6 +242,9 @@ fn systematic<'s, 'b: 's>(shared: &Shared<'s, 'b>, others: &[AnyExplorer]) -> Ve
     let mut entries = Vec::new();
     if shared.facts.has_probes && shared.settings.max_delays != Some(0) {
         entries.push(entry(Part::Faults, Weights::of(shared.facts).faults, Sweep::new()));
+        if shared.facts.has_long_stalls && shared.facts.may_exceed_bound {
+            entries.push(entry(Part::Baseline, Weights::of(shared.facts).faults, Stalls::default()));
+        }
     }
     entries.push(entry(Part::Bounded, Weights::of(shared.facts).bounded, Bounded::new(shared)));
     entries.extend(others.iter().map(|other| entry(Part::Portfolio, 2, Exhaustive::with_explorer(shared, other))));

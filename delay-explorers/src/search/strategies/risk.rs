@@ -3,7 +3,7 @@
 use super::Ended;
 use delay_core::live::Options;
 
-/// Confirms, minimises and reports such a failure. The time that this takes does not count against the search's budget.
+/// Confirms, minimises and reports such a failure. See `Shared::judge` for the time that this takes.
 pub type Judge<'j> = &'j dyn Fn(Ended) -> Judgement;
 
 /// How the search goes on.
@@ -13,7 +13,7 @@ pub enum Judgement {
     EndSearch(Box<Ended>),
     /// The search goes on within the bound only.
     EndSamples,
-    /// The failure is accepted, or rested on a wrong assumption. Further samples run with these options.
+    /// The failure is a risk, is accepted, or rested on a wrong assumption. Further samples run with these options.
     Retry(Box<Options>),
 }
 

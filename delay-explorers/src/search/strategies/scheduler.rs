@@ -15,7 +15,7 @@ use delay_formats::{
     settings::{Settings, splits::Splits},
     verdict::{Conclusion, Stop},
 };
-use std::{convert::Infallible, sync::atomic::AtomicU64, time::Duration};
+use std::{convert::Infallible, time::Duration};
 
 /// The steps of a first turn, for each unit of weight.
 const TURN_MIN: u64 = 512;
@@ -47,8 +47,6 @@ pub fn search(
     resources: &mut Resources<'_>,
     judge: Judge<'_>,
 ) -> Ended {
-    // With it another lane can end the first.
-    let end = AtomicU64::new(u64::MAX);
     let mut shared = Shared::new(program, explorer, settings, facts, resources);
     let (parts, mut lead) = (resources.parts, lead(&shared));
     let mut baseline = entry(Part::Baseline, 2, Baseline::default());
@@ -65,20 +63,19 @@ pub fn search(
     if resources.baseline_budget.is_some() && stop.as_ref().is_none_or(|it| it.outcome.stop == Stop::Time) {
         (resources.baseline_budget, resources.budget, stop) = (None, resources.budget.renewed(), None);
     }
-    shared.budget = resources.budget.ending_at(&end);
+    shared.budget = resources.budget;
     let stop = stop.or_else(|| lead.run_ahead(&mut shared, if has_head_start { HEAD_START } else { 0 }).err());
     let others = systematic(&shared, &resources.others).into_iter().chain(samplers);
     let mut scheduler = Scheduler::new([lead, baseline].into_iter().chain(others), resources);
     let ended = stop.unwrap_or_else(|| match lanes::count(&mut shared) {
-        None => scheduler.run(&mut shared),
-        Some(lanes) => lanes::run(lanes, &mut shared, &end, resources, |shared| scheduler.run(shared)),
+        None => scheduler.run(&mut shared, &mut |_| Ok(())),
+        Some(lanes) => lanes::run(lanes, &mut shared, resources, &mut scheduler),
     });
     let ended = if ended.outcome.stop.is_open() { scheduler.conclude(&mut shared, &ended) } else { *ended };
     resources.take_exempt_time(&mut shared);
     resources.baseline = shared.coverage.baseline.filter(|baseline| baseline.pending == 0);
-    if facts.is_cluster() {
-        resources.samples = shared.coverage.probed;
-    }
+    resources.samples = shared.coverage.probed;
+    resources.unconfirmed.extend(shared.unconfirmed);
     resources.splitter = shared.splitter;
     ended
 }
@@ -162,6 +159,9 @@ impl<'s, 'b> Entry<'s, 'b> {
     }
 }
 
+/// Work that is done before each turn. An error ends the search.
+pub(super) type BetweenTurns<'f, 's, 'b> = &'f mut dyn FnMut(&mut Shared<'s, 'b>) -> Result<(), Box<Ended>>;
+
 /// The strategies of one lane.
 pub(super) struct Scheduler<'s, 'b> {
     entries: Vec<Entry<'s, 'b>>,
@@ -173,13 +173,18 @@ impl<'s, 'b> Scheduler<'s, 'b> {
     }
 
     /// Hands out turns until the search ends.
-    pub(super) fn run(&mut self, shared: &mut Shared<'s, 'b>) -> Box<Ended> {
-        let Err(ended) = self.take_turns(shared);
+    pub(super) fn run(&mut self, shared: &mut Shared<'s, 'b>, between_turns: BetweenTurns<'_, 's, 'b>) -> Box<Ended> {
+        let Err(ended) = self.take_turns(shared, between_turns);
         ended
     }
 
-    fn take_turns(&mut self, shared: &mut Shared<'s, 'b>) -> Result<Infallible, Box<Ended>> {
+    fn take_turns(
+        &mut self,
+        shared: &mut Shared<'s, 'b>,
+        between_turns: BetweenTurns<'_, 's, 'b>,
+    ) -> Result<Infallible, Box<Ended>> {
         loop {
+            between_turns(shared)?;
             let reason = self.reason_to_stop(shared);
             let waiting = self.entries.iter_mut().filter(|entry| entry.goes_on(shared));
             let (None, Some(entry)) = (&reason, waiting.min_by_key(|entry| entry.steps / entry.weight)) else {

@@ -34,8 +34,12 @@ pub struct Resources<'s> {
     pub baseline_budget: Option<Budget<'s>>,
     /// The baseline, once all of it has run.
     pub baseline: Option<Baseline>,
-    /// The samples of a cluster's earlier searches. They count in the result, since they have found no failure either.
+    /// The samples of the earlier searches. They count in the result, since they have found no failure either.
     pub samples: u64,
+    /// How many searches have come before. Each search draws other random numbers.
+    pub restarts: u64,
+    /// The titles of the failures that a further lane has found, and that did not happen again in the first lane.
+    pub unconfirmed: Vec<String>,
     /// Adds splits to the program.
     pub splitter: Splitter,
     /// The other explorers of the portfolio.
@@ -59,6 +63,12 @@ pub(super) struct Shared<'s, 'b> {
     pub(super) is_further_lane: bool,
     pub(super) detector: Detector,
     pub(super) judge: Judge<'s>,
+    /// See [`Resources::restarts`].
+    restarts: u64,
+    /// See [`Resources::unconfirmed`].
+    pub(super) unconfirmed: Vec<String>,
+    /// How long the judge has taken so far.
+    judging_time: Duration,
     /// The time that `budget` leaves out, and the budgets of [`Resources`] do not yet.
     pub(super) exempt_time: Duration,
     /// The positions at which a `sometimes!` has first held for some strategy, each with the splits and premises of its steps.
@@ -108,6 +118,9 @@ impl<'s, 'b> Shared<'s, 'b> {
             is_further_lane: false,
             detector: Detector::new(facts.body_steps),
             judge: &end_search,
+            restarts: resources.restarts,
+            unconfirmed: Vec::new(),
+            judging_time: Duration::ZERO,
             exempt_time: Duration::ZERO,
             tips: Vec::new(),
             has_met_condition: false,
@@ -128,6 +141,7 @@ impl<'s, 'b> Shared<'s, 'b> {
         name.bytes()
             .map(u64::from)
             .chain(shard)
+            .chain((self.restarts > 0).then_some(!self.restarts))
             .fold(Fingerprint::default().with(self.settings.seed), Fingerprint::with)
             .short()
     }
@@ -218,11 +232,14 @@ impl<'s, 'b> Shared<'s, 'b> {
         executions + steps
     }
 
-    /// Asks the judge about a sample beyond the bound, and stops the budget's clock meanwhile.
+    /// Asks the judge about a sample beyond the bound. The budget's clock stops meanwhile, until judging has taken a whole budget.
     pub(super) fn judge(&mut self, ended: Ended) -> Judgement {
         let began = self.budget.elapsed();
         let judgement = (self.judge)(ended);
-        self.exempt_since(began);
+        if self.budget.limits().time.is_none_or(|time| self.judging_time < time) {
+            let time = self.exempt_since(began);
+            self.judging_time += time;
+        }
         judgement
     }
 

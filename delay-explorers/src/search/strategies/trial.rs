@@ -8,6 +8,7 @@
 
 use super::{
     Ended,
+    risk::Judgement,
     shared::{Shared, steps_of},
 };
 use crate::search::{
@@ -21,7 +22,7 @@ use crate::search::{
 };
 use delay_core::{
     ids::Process,
-    live::Live,
+    live::{Live, Options},
     world::{Choice, Demand, World},
 };
 use delay_formats::{
@@ -85,8 +86,33 @@ impl<'b> Runner<'b> {
         shared.end_turn(&self.program, &mut self.live, &mut self.counted)
     }
 
+    /// Ends a turn whose trials were free to exceed `max_delays`, and has the harness judge their failure.
+    ///
+    /// Returns the steps of the turn, and the options for further trials, or `None` if no more trials may exceed the bound.
+    /// The other strategies learn nothing from these trials, because further splits would change what a delay is.
+    ///
+    /// # Errors
+    /// The search ends.
+    pub(super) fn end_turn_beyond_bound(
+        &mut self,
+        shared: &mut Shared<'_, 'b>,
+        ran: Result<(), Interruption>,
+    ) -> Result<(u64, Option<Options>), Box<Ended>> {
+        let steps = shared.count_turn(&mut self.live, &mut self.counted);
+        let ended = match ran {
+            Ok(()) => return Ok((steps, Some(self.program.options))),
+            Err(spent @ Interruption::Spent(_)) => return Err(self.interrupt(shared, spent)),
+            Err(interruption) => self.interrupt(shared, interruption),
+        };
+        match shared.judge(*ended) {
+            Judgement::EndSearch(ended) => Err(ended),
+            Judgement::EndSamples => Ok((steps, None)),
+            Judgement::Retry(options) => Ok((steps, Some(*options))),
+        }
+    }
+
     /// The end of the search that an interruption stands for.
-    pub(super) fn interrupt(&mut self, shared: &Shared<'_, 'b>, interruption: Interruption) -> Box<Ended> {
+    fn interrupt(&mut self, shared: &Shared<'_, 'b>, interruption: Interruption) -> Box<Ended> {
         let program = &self.program;
         match interruption {
             Interruption::Found(finding) => shared.found(program, finding, &mut self.live),

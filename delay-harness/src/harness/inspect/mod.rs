@@ -25,6 +25,8 @@ pub(super) struct Inspected {
     pub(super) report: Report,
     /// The failure beyond `max_delays`, if the report has no failure.
     pub(super) risk: Option<Failure>,
+    /// Names the failures that are neither the report's nor the risk.
+    pub(super) notes: Vec<String>,
     pub(super) reach: Option<Reach>,
     /// Describes a task that never got a message through.
     pub(super) only_failures: Option<String>,
@@ -40,7 +42,8 @@ impl Session<'_, '_> {
         let initial = self.program;
         let passed_at_first = self.passes_by_default(&initial, explorer) == Some(true);
         let report = self.explore(explorer);
-        let risk = self.risk.take();
+        let notes = self.notes_on_other_failures(&report);
+        let risk = self.risks.smallest.take();
         let keeps_state =
             passed_at_first && report.is_failure() && self.passes_by_default(&initial, explorer) == Some(false);
 
@@ -65,6 +68,7 @@ impl Session<'_, '_> {
             keeps_state,
             report,
             risk,
+            notes,
         })
     }
 }

@@ -2,11 +2,20 @@
 
 use crate::harness::{
     report::Report,
-    session::{Session, Work},
+    session::{Risks, Session, Work},
 };
 use delay_core::live::{inputs, native::platform};
 use delay_explorers::any::AnyExplorer;
-use delay_formats::{coverage::OutOfMemory, limits, settings::fault::Kind, verdict::Stop};
+use delay_formats::{
+    coverage::{OutOfMemory, count},
+    limits,
+    settings::fault::Kind,
+    verdict::Stop,
+};
+use std::collections::BTreeSet;
+
+/// How many unconfirmed failures a note names.
+const TITLES_MAX: usize = 3;
 
 impl Session<'_, '_> {
     pub(in crate::harness) fn explore(&mut self, explorer: &AnyExplorer) -> Report {
@@ -23,7 +32,7 @@ impl Session<'_, '_> {
             }
             return report;
         };
-        self.risk = None;
+        self.risks = Risks::default();
         if matches!(self.work, Work::Find) {
             return report;
         }
@@ -32,6 +41,27 @@ impl Session<'_, '_> {
         drop(silence);
         self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");
         Report { failure: Some(failure), ..report }
+    }
+
+    /// Names the failures that samples have found, and that neither the `report` nor the risk shows.
+    pub(in crate::harness) fn notes_on_other_failures(&self, report: &Report) -> Vec<String> {
+        let risk = self.risks.smallest.as_ref();
+        let others = self.risks.distinct.iter().filter(|other| !risk.is_some_and(|it| it.violation.is_like(other)));
+        let mut notes: Vec<_> =
+            others.map(|other| format!("another failure is beyond `max_delays`: {}", other.title())).collect();
+        // A search that has visited every state has ruled these failures out.
+        if !report.is_failure() && !report.is_complete() {
+            let samples = count(self.unconfirmed.len() as u64, "sample");
+            let titles: BTreeSet<_> = self.unconfirmed.iter().collect();
+            let titles: Vec<_> = titles.into_iter().take(TITLES_MAX).map(String::as_str).collect();
+            notes.extend((!titles.is_empty()).then(|| {
+                format!(
+                    "{samples} failed, but not when repeated with all of tokio's rules, so the failure may not be real:\n  {}",
+                    titles.join("\n  ")
+                )
+            }));
+        }
+        notes
     }
 
     /// Where the memory has gone; none if it was `max_cache` that stopped the search. The search is freed by now, so what stays is the program's.

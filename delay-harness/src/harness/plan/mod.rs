@@ -35,7 +35,8 @@ use delay_formats::{
     verdict::{Conclusion, Stop, Violation},
 };
 use refine::{Change, Doubted};
-use std::cell::OnceCell;
+use risk::Judged;
+use std::{cell::RefCell, mem};
 use warm_up::WarmUp;
 
 /// A test on its way to a report.
@@ -86,6 +87,8 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
                     .map(|time| session.budget.lasting(time)),
                 baseline: None,
                 samples: 0,
+                restarts: 0,
+                unconfirmed: Vec::new(),
                 splitter: Splitter::default(),
                 others: session.others.clone(),
                 parts: session.parts,
@@ -166,8 +169,9 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
             shard: Shard::WHOLE,
             ..self.session.settings.with_movers(self.session.takes_movers())
         };
-        let (risk, session, first) = (OnceCell::new(), &*self.session, self.first);
-        let judge = &|ended| risk::judge(session.clone(), explorer, first, ended, &risk);
+        let judged = RefCell::new(Judged { risks: mem::take(&mut self.session.risks), unconfirmed: Vec::new() });
+        let (session, first) = (&*self.session, self.first);
+        let judge = &|ended| risk::judge(session.clone(), explorer, first, ended, &mut judged.borrow_mut());
         let mut ended = strategies::search(program, explorer, &settings, facts, &mut self.resources, judge);
         if settings.deterministic && settings.jobs > 1 && !ended.outcome.stop.is_open() {
             // Which failure several threads find first depends on their speed.
@@ -180,7 +184,10 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
             ended =
                 strategies::find_with_few_delays(program, explorer, &settings, facts, &self.resources).unwrap_or(ended);
         }
-        self.session.risk = self.session.risk.take().or(risk.into_inner());
+        let Judged { risks, unconfirmed } = judged.into_inner();
+        self.session.risks = risks;
+        self.session.unconfirmed.extend(unconfirmed.into_iter().chain(self.resources.unconfirmed.drain(..)));
+        self.resources.restarts += 1;
         let Ended { outcome, options } = ended;
         (self.session.program.options, self.session.budget) = (options, self.resources.budget);
         outcome

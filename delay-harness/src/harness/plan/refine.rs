@@ -52,6 +52,7 @@ pub(super) enum Change {
 /// A finding that tokio may not be able to show, until it is found again with more splits.
 pub(super) struct Doubted {
     lead: Option<Lead>,
+    title: String,
     coverage: Coverage,
 }
 
@@ -237,7 +238,7 @@ impl Run<'_, '_, '_> {
         }
         if self.session.program.options.splits != before.options.splits {
             let lead = quiet::muted(|| Lead::of(before, explorer, &finding));
-            self.doubted = Some(Doubted { lead, coverage: coverage.clone() });
+            self.doubted = Some(Doubted { lead, title: finding.violation.title(), coverage: coverage.clone() });
             return Err(Refuted);
         }
         self.failure = Some(failure);
@@ -246,8 +247,10 @@ impl Run<'_, '_, '_> {
 
     /// The finding that was in doubt, again: a search from the start might take long to come there. If it is gone, the search begins anew.
     pub(super) fn retrace(&mut self) -> Option<Outcome> {
-        let Doubted { lead, coverage } = self.doubted.take()?;
+        let Doubted { lead, title, coverage } = self.doubted.take()?;
         let found = lead.and_then(|lead| self.follow(&lead));
+        // A systematic strategy reaches a real failure again, but the next search draws other samples.
+        self.session.unconfirmed.extend((found.is_none() && coverage.probed > 0).then_some(title));
         if found.is_none() && self.searched.is_none() {
             self.catch_up_on_survey();
             self.assume(&Change::Split(coverage.totals.lacks));

@@ -5,7 +5,7 @@
 use super::{Run, warm_up::WarmUp};
 use crate::harness::{
     config::Expect,
-    session::{Failure, Session},
+    session::{Failure, Risks, Session, Standing},
 };
 use delay_core::live::Options;
 use delay_explorers::{
@@ -15,43 +15,66 @@ use delay_explorers::{
         strategies::{Ended, Judgement},
     },
 };
-use std::cell::OnceCell;
 
-/// Leaves the failure in `risk` if it is real, and still exceeds the bound after minimising.
+/// How many failing samples are minimised before the samples beyond the bound stop. Samples of one bug minimise to different sizes.
+pub(super) const MINIMISED_MAX: u32 = 32;
+
+/// What the judge has found during one search. The search's session gets these afterwards.
+pub(super) struct Judged {
+    pub(super) risks: Risks,
+    pub(super) unconfirmed: Vec<String>,
+}
+
+/// Ends the search if the failure is real, and is pinned or within the bound after minimising. Other failures go into `judged`.
 pub(super) fn judge(
     mut session: Session<'_, '_>,
     explorer: &AnyExplorer,
     first: WarmUp,
     ended: Ended,
-    risk: &OnceCell<Failure>,
+    Judged { risks, unconfirmed }: &mut Judged,
 ) -> Judgement {
-    if session.expect == Expect::Fail {
-        return Judgement::EndSearch(Box::new(ended));
-    }
-    if risk.get().is_some() {
-        return Judgement::EndSamples;
-    }
-    if ended.outcome.stop.finding().is_some_and(|finding| (session.is_accepted)(&finding.violation)) {
-        return Judgement::Retry(Box::new(ended.options));
+    let retry = Judgement::Retry(Box::new(ended.options));
+    let violation = ended.outcome.stop.finding().map(|finding| finding.violation.clone());
+    match violation.as_ref().map(session.standing) {
+        _ if session.expect == Expect::Fail => return Judgement::EndSearch(Box::new(ended)),
+        Some(Standing::Pinned) => return Judgement::EndSearch(Box::new(ended)),
+        Some(Standing::Accepted) => return retry,
+        _ if risks.minimised >= MINIMISED_MAX => return Judgement::EndSamples,
+        Some(Standing::New) | None => {}
     }
     session.budget = session.budget.renewed();
-    (session.program.options, session.on_failure) = (ended.options, session.on_risk);
+    // The trace of a later failure must not replace that of the smallest one.
+    let on_failure = if risks.smallest.is_none() { session.on_risk } else { &|_: &Failure| {} };
+    (session.program.options, session.on_failure) = (ended.options, on_failure);
     let mut run = Run { first, ..Run::new(&mut session, explorer) };
-    let Some(Outcome { coverage, stop }) = run.settle(ended.outcome) else {
-        let options = Options { patience: u64::MAX, ..run.base };
-        // Under the same assumptions, every further failure would take the same time and be lost in the same way.
-        return if options == ended.options { Judgement::EndSamples } else { Judgement::Retry(Box::new(options)) };
+    let settled = run.settle(ended.outcome);
+    let options = Options { patience: u64::MAX, ..run.base };
+    let (Some(Outcome { coverage, stop }), Some(failure)) = (settled, run.failure) else {
+        unconfirmed.extend(violation.map(|violation| violation.title()));
+        // If the assumptions are the same, the next failure is probably lost in the same way, so this attempt counts too.
+        risks.minimised += u32::from(options == ended.options);
+        return Judgement::Retry(Box::new(options));
     };
-    let (Some(finding), Some(failure)) = (stop.finding(), run.failure) else { return Judgement::EndSamples };
-    let (smallest, minimised) = session.minimise(explorer, finding, failure.clone());
-    if session.settings.max_delays.is_none_or(|bound| smallest.delays() <= bound) {
+    let Some(finding) = stop.finding() else { crate::bug!("a confirmed failure has no finding") };
+    let (smallest, minimised) = session.minimise(explorer, finding, failure);
+    let (bound, standing) = (session.bound(), (session.standing)(&minimised.violation));
+    if standing == Standing::Accepted && bound.has_extra_delays(minimised.distance()) {
+        return retry;
+    }
+    if standing == Standing::Pinned || bound.includes(minimised.distance()) {
         let outcome = Outcome { coverage, stop: smallest.into() };
         return Judgement::EndSearch(Box::new(Ended { outcome, options: session.program.options }));
     }
-    let mut failure = if (session.is_accepted)(&minimised.violation) { failure } else { minimised };
-    session.narrate(explorer, &failure.trace, &mut failure.story);
-    risk.get_or_init(|| failure);
-    Judgement::EndSamples
+    risks.minimised += 1;
+    if !risks.distinct.iter().any(|known| known.is_like(&minimised.violation)) {
+        risks.distinct.push(minimised.violation.clone());
+    }
+    if risks.smallest.as_ref().is_none_or(|known| minimised.distance().deviations < known.distance().deviations) {
+        let risk = risks.smallest.insert(minimised);
+        session.narrate(explorer, &risk.trace, &mut risk.story);
+        (session.on_risk)(risk);
+    }
+    retry
 }
 
 impl Run<'_, '_, '_> {

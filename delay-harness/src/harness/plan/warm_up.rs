@@ -1,5 +1,6 @@
 //! The first execution of a test, and the facts that follow from it and from the settings.
 
+use super::risk::MINIMISED_MAX;
 use crate::harness::session::Session;
 use delay_core::{
     ids::Process,
@@ -38,6 +39,8 @@ pub(super) struct WarmUp {
     pub(super) is_meant: bool,
     /// The search may end early, and could never finish.
     pub(super) ends_early: bool,
+    /// The program has timers, and they can fire while a task stalls.
+    lets_time_pass: bool,
 }
 
 impl Session<'_, '_> {
@@ -61,6 +64,8 @@ impl Session<'_, '_> {
         let (world, is_long) = (live.world(), live.path().len() >= limits::LONG_STEPS as usize);
         let mut first = WarmUp {
             ends_early: false,
+            lets_time_pass: world.ledger.recorder.longest_wait.nanos > 0
+                && world.state.environment.plan.lets_time_pass(),
             steps: world.steps() as u32,
             body_steps: if world.fairness().owes(Goal::Body) { 0 } else { body_steps },
             repeats: world.ledger.has_checkpoints(),
@@ -115,7 +120,8 @@ impl Session<'_, '_> {
             is_endless: first.is_endless,
             has_horizon: self.program.options.clocks.horizon.is_some(),
             shard: settings.shard,
-            may_exceed_bound: self.samples_beyond_bound && settings.max_delays.is_some() && self.risk.is_none(),
+            may_exceed_bound: self.bound().may_be_exceeded() && self.risks.minimised < MINIMISED_MAX,
+            has_long_stalls: self.bound().counts_deviations() && first.lets_time_pass,
         }
     }
 

@@ -16,7 +16,7 @@ use super::{
     quiet::{self, Prints},
     report::{NONDETERMINISM, Report, problem},
     schedule,
-    session::{Failure, Shown, Work},
+    session::{Failure, Shown, Standing, Work},
     setup::{OwnExplorer, Setup, unknown_explorer, with_session},
     warn,
 };
@@ -39,6 +39,7 @@ use delay_formats::{
     verdict::{Stop, Violation},
 };
 use pins::Pins;
+use risk::Accepted;
 use std::{
     env,
     panic::resume_unwind,
@@ -160,7 +161,7 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
 }
 
 fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
-    let (limits, Config { budget, expect, .. }) = (resolved.settings().limits, resolved.config);
+    let (limits, budget, expect) = (resolved.settings().limits, resolved.budget(), resolved.config.expect);
     let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
     let terms = Terms::new(budget, limits.process_memory().min(own));
     Terms { budget_ms: Some(milliseconds(budget)), expects_failure: expect == Expect::Fail, error_if_open, ..terms }
@@ -234,9 +235,10 @@ impl<'b> Run<'_, 'b> {
             Err(message) => return self.error(ErrorKind::Invalid, message, None),
         };
         self.warn_of_unused_pins();
-        let pins = self.replay_pins(&resolved);
+        let accepted = Accepted::new(self, &resolved);
+        let pins = self.replay_pins(&resolved, &accepted);
         self.tell_terms(&resolved, pins.error_if_open(&resolved));
-        let ended = self.explore(&resolved, &pins, checkpoint.as_ref(), counts);
+        let ended = self.explore(&resolved, &pins, &accepted, checkpoint.as_ref(), counts);
         match pins.problem {
             Some((verdict, message)) if ended.panics_with.is_none() => {
                 Ended { finished: Finished { verdict, ..ended.finished }, panics_with: Some(message) }
@@ -306,32 +308,37 @@ impl<'b> Run<'_, 'b> {
             progress: self.progress,
             on_failure: &|_| {},
             on_risk: &|_| {},
-            is_accepted: &|_| false,
+            standing: &|_| Standing::New,
             checkpoint: None,
         }
     }
 
-    fn explore(&self, resolved: &Resolved, pins: &Pins, checkpoint: Option<&Checkpoint>, counts: bool) -> Ended {
+    fn explore(
+        &self,
+        resolved: &Resolved,
+        pins: &Pins,
+        accepted: &Accepted<'_>,
+        checkpoint: Option<&Checkpoint>,
+        counts: bool,
+    ) -> Ended {
         let file = self.trace_file();
         let saved = AtomicBool::new(false);
         let path = || saved.load(Ordering::Relaxed).then_some(file.as_path());
         let on_failure = |failure: &Failure| {
             saved.store(self.save(failure, &file), Ordering::Relaxed);
-            self.tell(failure, &format!("mode {}", resolved.config.mode.name()), path(), pins);
+            self.tell(failure, resolved, &format!("mode {}", resolved.config.mode.name()), path(), pins);
         };
-        let accepted = risk::Accepted::new(self, resolved);
-        let is_accepted = &|violation: &Violation| accepted.contains(violation);
+        let standing = &|violation: &Violation| match pins.that_recorded(violation) {
+            Some(_) => Standing::Pinned,
+            None if accepted.contains(violation) => Standing::Accepted,
+            None => Standing::New,
+        };
         let on_risk = |risk: &Failure| {
-            // Minimising can turn a new failure into an accepted one. The first form then stays.
-            if is_accepted(&risk.violation) {
-                return;
-            }
             saved.store(self.save(risk, &file), Ordering::Relaxed);
             self.announce_risk(risk, resolved, pins, path());
         };
         let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
-        let setup =
-            Setup { on_failure: &on_failure, on_risk: &on_risk, is_accepted, checkpoint, ..self.setup(resolved) };
+        let setup = Setup { on_failure: &on_failure, on_risk: &on_risk, standing, checkpoint, ..self.setup(resolved) };
         let mut inspected =
             match with_session(&setup, Work::Explore, |session, explorer| session.inspect(explorer, counts)) {
                 Ok(inspected) => inspected,
@@ -341,8 +348,9 @@ impl<'b> Run<'_, 'b> {
             self.emitter.send(Event::Reach(reach));
         }
         if inspected.risk.is_none() && !inspected.report.is_failure() {
-            inspected.risk = pins.risk.clone().filter(|risk| !is_accepted(&risk.violation)).inspect(on_risk);
+            inspected.risk = pins.risk.clone().inspect(on_risk);
         }
+        inspected.notes.drain(..).for_each(|note| self.note(note));
         let report = &inspected.report;
         if let Some(text) = checkpoint.and_then(|checkpoint| checkpoint.warning(&report.coverage)) {
             self.warn(text);
@@ -351,6 +359,7 @@ impl<'b> Run<'_, 'b> {
             self.warn("this is a resumed search: if the program or its input has changed since it was saved, remove the saved search to start again".to_owned());
         }
         let mut ended = self.judged(&inspected, resolved, pins, path());
+        self.conclude_pins(pins, report.failure.as_ref().filter(|_| ended.finished.verdict == VerdictEvent::Failed));
         accepted.tell(self.emitter, &mut ended.finished);
         let mut settings = resolved.words();
         if resolved.config.inconclusive == Some(Inconclusive::Deny) {
@@ -363,7 +372,7 @@ impl<'b> Run<'_, 'b> {
 
     /// How the test ends after its search; a failure was saved in the file `path`.
     fn judged(&self, inspected: &Inspected, resolved: &Resolved, pins: &Pins, path: Option<&Path>) -> Ended {
-        let Inspected { report, risk, only_failures, difference, keeps_state, reach: _ } = inspected;
+        let Inspected { report, risk, only_failures, difference, keeps_state, reach: _, notes: _ } = inspected;
         if let Stop::Nondeterministic(divergence) = &report.stop {
             return self.nondeterministic(&divergence.to_string(), difference.clone(), Some(report));
         }
@@ -382,7 +391,7 @@ impl<'b> Run<'_, 'b> {
         }
         let how = report.summary();
         self.save_notes(&failure.trace, &failure.story);
-        let text = self.tell(failure, &how, path, pins);
+        let text = self.tell(failure, resolved, &how, path, pins);
         // A pin that fails in this way has shown its schedule already.
         if expect == Expect::Fail || !pins.lead_to(&failure.violation) {
             self.say(&format!("{}: {text}", self.name.path));
@@ -434,8 +443,17 @@ impl<'b> Run<'_, 'b> {
     }
 
     /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
-    fn tell(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> String {
-        let finding = self.finding(failure, how, path, pins);
+    fn tell(&self, failure: &Failure, resolved: &Resolved, how: &str, path: Option<&Path>, pins: &Pins) -> String {
+        let mut finding = self.finding(failure, how, path, pins);
+        if resolved.config.expect == Expect::Pass {
+            let pin = pins.that_missed(&failure.violation).map(|pin| {
+                let text = format!("this is the failure of the pin {}, on another schedule", self.shown(&pin.path));
+                Row::sentence("pinned: ", text)
+            });
+            let bound = resolved.config.bound().reason_to_include(failure.distance());
+            let reason = pin.or(bound.map(|reason| Row::sentence("bound: ", reason)));
+            finding.report.rows.extend(reason.into_iter().flat_map(|reason| [Row::BLANK, reason]));
+        }
         self.emitter.send(Event::Finding(finding.clone()));
         finding.report.to_string()
     }

@@ -3,10 +3,10 @@
 //! Invariants: a pin that fails fails the test, unless the test expects a failure; one that cannot be followed is never passed
 //! over silently; a test writes pins only through insta, and only if the environment asks for that.
 
-use super::{Ended, Pin, Run, finished};
+use super::{Ended, Pin, Run, finished, risk::Accepted};
 use crate::{
     harness::{
-        config::{BeyondBound, Expect, Resolved},
+        config::{Expect, Resolved},
         plan::pin::{PinStatus, Tried},
         quiet,
         session::{Failure, Work},
@@ -18,8 +18,7 @@ use delay_core::live::panics;
 use delay_formats::{
     panics::text_of,
     protocol::{ErrorKind, Event, Pin as PinEvent, PinState, Verdict as VerdictEvent},
-    settings::Algorithm,
-    trace::{Line, Trace, Verdict, pin, text},
+    trace::{Line, Trace, Verdict, incident::Symptom, pin, text},
     verdict::Violation,
 };
 use std::{
@@ -32,10 +31,27 @@ pub(super) struct Pins {
     pub(super) accepted: usize,
     /// The failures that they lead to.
     violations: Vec<Violation>,
+    /// Each pin that was tried.
+    tried: Vec<TriedPin>,
     /// The first thing that is wrong with them.
     pub(super) problem: Option<(VerdictEvent, String)>,
-    /// A failure near a pin that is not the pinned one, and has more delays than `max_delays`.
+    /// A failure near a pin that is not the pinned one, and is beyond `max_delays`.
     pub(super) risk: Option<Failure>,
+}
+
+/// A pin, and what its own replay and search have shown.
+pub(super) struct TriedPin {
+    name: String,
+    pub(super) path: PathBuf,
+    /// The failure that the pin has recorded, unless the pin was saved as a pass.
+    symptom: Option<Symptom>,
+    state: PinState,
+}
+
+impl TriedPin {
+    fn has_recorded(&self, violation: &Violation) -> bool {
+        self.symptom.is_some() && self.symptom == violation.lines().first().map(|line| Symptom::of(line))
+    }
 }
 
 impl Pins {
@@ -47,6 +63,16 @@ impl Pins {
     /// Whether a failure is worth a pin and has none.
     pub(super) fn lack(&self, violation: &Violation) -> bool {
         !is_setup_mistake(violation) && !self.lead_to(violation)
+    }
+
+    /// A pin that has recorded this failure.
+    pub(super) fn that_recorded(&self, violation: &Violation) -> Option<&TriedPin> {
+        self.tried.iter().find(|pin| pin.has_recorded(violation))
+    }
+
+    /// A pin that has recorded this failure, if no pin leads to the failure any more.
+    pub(super) fn that_missed(&self, violation: &Violation) -> Option<&TriedPin> {
+        self.that_recorded(violation).filter(|_| !self.lead_to(violation))
     }
 
     pub(super) fn lead_to(&self, violation: &Violation) -> bool {
@@ -72,12 +98,14 @@ fn insta_is_asked() -> bool {
 
 impl Run<'_, '_> {
     /// Replays the accepted pins, newest first.
-    pub(super) fn replay_pins(&self, resolved: &Resolved) -> Pins {
+    pub(super) fn replay_pins(&self, resolved: &Resolved, accepted: &Accepted<'_>) -> Pins {
         let found = pin::pins(&self.manifest_dir, &self.name);
-        let mut pins = Pins { accepted: found.pins.len(), violations: Vec::new(), problem: None, risk: None };
+        let mut pins =
+            Pins { accepted: found.pins.len(), violations: Vec::new(), tried: Vec::new(), problem: None, risk: None };
         for error in found.errors {
             self.complain(&mut pins, error.to_string());
         }
+        let mut others = Vec::new();
         for pinned in found.pins {
             self.tell_terms(resolved, pins.error_if_open(resolved));
             let path = self.shown(&pinned.path);
@@ -89,11 +117,33 @@ impl Run<'_, '_> {
                 continue;
             }
             match self.try_pin(resolved, &pinned.trace) {
-                Ok(tried) => self.judge(resolved, &mut pins, &pinned, tried),
+                Ok(tried) => {
+                    self.judge(resolved, &mut pins, &pinned, &tried);
+                    others.extend(tried.other.map(|other| (pinned.name, other)));
+                }
                 Err(why) => self.complain(&mut pins, format!("{path}: {why}")),
             }
         }
+        for (name, other) in others {
+            self.judge_other(resolved, accepted, &mut pins, &name, other);
+        }
         pins
+    }
+
+    /// Reports the pins whose failure the test's search has found, and under plain `cargo test` also those that have passed.
+    pub(super) fn conclude_pins(&self, pins: &Pins, failure: Option<&Failure>) {
+        for pin @ TriedPin { name, path, state, .. } in &pins.tried {
+            match state {
+                PinState::Passes | PinState::Fixed | PinState::Dormant { .. }
+                    if failure.is_some_and(|failure| pin.has_recorded(&failure.violation)) =>
+                {
+                    self.tell_pin(name, PinState::Fails, path);
+                }
+                PinState::Fixed => self.say(&format!("the pinned trace {name} no longer fails")),
+                PinState::Passes => self.say(&format!("the pinned trace {name} passes")),
+                _ => {}
+            }
+        }
     }
 
     pub(super) fn try_pin(&self, resolved: &Resolved, trace: &Trace) -> Result<Tried, String> {
@@ -140,7 +190,7 @@ impl Run<'_, '_> {
         Ok(None)
     }
 
-    fn judge(&self, resolved: &Resolved, pins: &mut Pins, pinned: &pin::Pin, tried: Tried) {
+    fn judge(&self, resolved: &Resolved, pins: &mut Pins, pinned: &pin::Pin, tried: &Tried) {
         let name = &pinned.name;
         // Without a failure, the old events are the only record of the bug.
         let mut latest = &pinned.trace;
@@ -152,36 +202,40 @@ impl Run<'_, '_> {
                 }
                 if resolved.config.expect == Expect::Pass {
                     let file = if tried.tries == 0 { Some(pinned.path.clone()) } else { self.save_near(name, failure) };
-                    self.fail(pins, failure, (&format!("the pinned trace {name} fails"), "pinned"), file.as_deref());
+                    self.fail(
+                        resolved,
+                        pins,
+                        failure,
+                        (&format!("the pinned trace {name} fails"), "pinned"),
+                        file.as_deref(),
+                    );
                 }
                 PinState::Fails
             }
-            PinStatus::Staged if pinned.trace.verdict == Verdict::Fail && tried.other.is_none() => {
-                self.say(&format!("the pinned trace {name} no longer fails"));
-                PinState::Fixed
-            }
+            PinStatus::Staged if pinned.trace.verdict == Verdict::Fail && tried.other.is_none() => PinState::Fixed,
             PinStatus::Staged => PinState::Passes,
             PinStatus::Dormant(event) => PinState::Dormant { missing: missing(event) },
             PinStatus::Stale(event) => PinState::Stale { missing: missing(event) },
             PinStatus::Undecided(why) => PinState::Undecided { why: why.clone() },
         };
         self.hand_to_insta(name, latest);
-        self.tell_pin(name, state, &pinned.path);
-        if let Some(other) = tried.other {
-            self.judge_other(resolved, pins, name, other);
-        }
+        self.tell_pin(name, state.clone(), &pinned.path);
+        let symptom = pinned.trace.violation.first().map(|line| Symptom::of(line));
+        pins.tried.push(TriedPin { name: name.clone(), path: pinned.path.clone(), symptom, state });
     }
 
     /// Judges a failure near a pin that is not the pinned one, as if the test's search had found it.
-    fn judge_other(&self, resolved: &Resolved, pins: &mut Pins, name: &str, failure: Failure) {
-        let config = &resolved.config;
-        let bound = config.max_delays.filter(|_| config.mode != Algorithm::Random);
-        if bound.is_some_and(|bound| failure.trace.delays > u64::from(bound)) {
-            pins.risk = pins.risk.take().or((config.beyond_bound != BeyondBound::Off).then_some(failure));
+    fn judge_other(&self, resolved: &Resolved, accepted: &Accepted<'_>, pins: &mut Pins, name: &str, failure: Failure) {
+        let (bound, is_new) = (resolved.config.bound(), pins.that_recorded(&failure.violation).is_none());
+        if is_new && bound.has_extra_delays(failure.distance()) && accepted.contains(&failure.violation) {
+            return;
+        }
+        if is_new && !bound.includes(failure.distance()) {
+            pins.risk = pins.risk.take().or(bound.may_be_exceeded().then_some(failure));
         } else if pins.problem.is_none() {
             let (what, file) =
                 (format!("another failure is near the pinned trace {name}"), self.save_near(name, &failure));
-            self.fail(pins, &failure, (&what, "found near a pin"), file.as_deref());
+            self.fail(resolved, pins, &failure, (&what, "found near a pin"), file.as_deref());
         }
     }
 
@@ -190,9 +244,16 @@ impl Run<'_, '_> {
         Some(self.trace_file().with_file_name(format!("{name}.trace"))).filter(|file| self.save(failure, file))
     }
 
-    fn fail(&self, pins: &mut Pins, failure: &Failure, (what, how): (&str, &str), file: Option<&Path>) {
+    fn fail(
+        &self,
+        resolved: &Resolved,
+        pins: &mut Pins,
+        failure: &Failure,
+        (what, how): (&str, &str),
+        file: Option<&Path>,
+    ) {
         self.save_notes(&failure.trace, &failure.story);
-        let report = self.tell(failure, how, file, pins);
+        let report = self.tell(failure, resolved, how, file, pins);
         pins.problem
             .get_or_insert((VerdictEvent::Failed, format!("{}: {what}: {}", self.name.path, failure.violation)));
         self.say(&format!("{what}: {report}"));

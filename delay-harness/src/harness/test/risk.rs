@@ -1,10 +1,11 @@
-//! Reports a failure that has more delays than the test's `max_delays`.
+//! Reports a failure that is beyond the test's `max_delays`.
 //!
 //! Invariant: unless the risk is denied, it changes neither the test's exit code nor its pins.
 
 use super::{Ended, Run, pins::Pins, terms};
 use crate::harness::{
-    config::{BeyondBound, Config, Resolved},
+    bound::BeyondBound,
+    config::{Config, Resolved},
     session::Failure,
     warn,
 };
@@ -36,7 +37,8 @@ pub(super) struct Accepted<'a> {
 
 impl<'a> Accepted<'a> {
     pub(super) fn new(run: &'a Run<'_, '_>, resolved: &'a Resolved) -> Self {
-        let names = resolved.accepted_findings.iter().filter(|_| resolved.config.beyond_bound != BeyondBound::Off);
+        let names =
+            resolved.accepted_findings.iter().filter(|_| resolved.config.beyond_bound != Some(BeyondBound::Off));
         Self {
             directory: &run.manifest_dir,
             test: &run.name.path,
@@ -94,7 +96,7 @@ impl Run<'_, '_> {
             return;
         }
         let finding = self.risk_finding(risk, &resolved.config, pins, path);
-        if resolved.config.beyond_bound == BeyondBound::Deny && pins.problem.is_none() {
+        if resolved.config.bound().is_denied() && pins.problem.is_none() {
             self.emitter.send(Event::Finding(finding.clone()));
         }
         self.emitter.send(Event::Terms(Terms { risk: Some(finding), ..terms(resolved, pins.error_if_open(resolved)) }));
@@ -110,7 +112,7 @@ impl Run<'_, '_> {
         path: Option<&Path>,
     ) -> Ended {
         let (name, config) = (&self.name.path, &resolved.config);
-        let is_denied = config.beyond_bound == BeyondBound::Deny;
+        let is_denied = config.bound().is_denied();
         if self.is_flaky(resolved, risk) {
             if is_denied {
                 return self.flaky(risk, path);
@@ -126,7 +128,7 @@ impl Run<'_, '_> {
         self.save_notes(&risk.trace, &risk.story);
         let finding = self.risk_finding(risk, config, pins, path);
         let finished = &mut ended.finished;
-        let excess = config.excess(risk.trace.delays);
+        let excess = config.bound().excess(risk.distance());
         finished.coverage.extend(["\n  ", &excess]);
         finished.summary.iter_mut().for_each(|summary| summary.limits.push(LimitKind::Remark.of(&excess)));
         if is_denied {
@@ -148,7 +150,7 @@ impl Run<'_, '_> {
 
     fn risk_finding(&self, risk: &Failure, config: &Config, pins: &Pins, path: Option<&Path>) -> Finding {
         let mut finding = self.finding(risk, "found by a sample beyond the bound", path, pins);
-        let deny = if config.beyond_bound == BeyondBound::Deny { "it is denied by" } else { "deny it with:  " };
+        let deny = if config.bound().is_denied() { "it is denied by" } else { "deny it with:  " };
         let (package, test) = (&self.name.package, &self.name.path);
         let entry = format!(
             "To accept this finding under `cargo delay test`, use `--accept-risks`, or add to .config/delay.toml:\n\
@@ -157,7 +159,7 @@ impl Run<'_, '_> {
         );
         let advice = format!(
             "risk `{BEYOND_BOUND_RISK}`: {}\n{deny} {HOW_TO_DENY}\nturn it off by: {HOW_TO_TURN_OFF}\n{entry}",
-            config.excess(risk.trace.delays)
+            config.bound().excess(risk.distance())
         );
         finding.report.rows.extend([Row::BLANK, Row::Verbatim(advice)]);
         finding

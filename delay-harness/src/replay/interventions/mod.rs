@@ -1,4 +1,4 @@
-//! An execution as the explorer's own order plus a few *interventions*: a task pauses, a fault happens, a task takes another message.
+//! An execution as the explorer's own order plus a few *interventions*: a task pauses, a message is late, a fault happens.
 //!
 //! A trace lists delays by the number of their step, so removing one delay moves all later ones to the wrong steps, and one long pause
 //! costs a delay for each timer that fires meanwhile. Interventions are tied to events instead (`moments.rs`). Any subset of them can
@@ -8,22 +8,19 @@
 
 mod moments;
 mod play;
+mod read;
 #[cfg(test)]
 mod tests;
 
 use delay_core::{
     ids::{Message, Process},
-    live::Live,
     world::{Choice, World, state::preview::Preview},
 };
-use delay_explorers::{
-    any::AnyExplorer,
-    search::execution::driven::{Driven, Position},
-};
-use delay_formats::{hash::IdMap, settings::fault::Kind};
+use delay_formats::settings::fault::Kind;
 pub(super) use moments::Matching;
 use moments::{Moment, Moments, Sent};
 pub(super) use play::play;
+pub(super) use read::read;
 
 /// One way in which an execution leaves the explorer's order.
 #[derive(Clone, Copy, Debug)]
@@ -42,7 +39,7 @@ pub(super) struct Intervention {
 /// What an intervention does.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Effect {
-    /// The mover makes no step for a while.
+    /// The mover makes no step for a while, or leaves one of its inputs waiting.
     Pause(Pause),
     /// When it is the mover's turn, it makes this move instead of its first one.
     Replace(Move),
@@ -53,6 +50,8 @@ pub(super) enum Effect {
 /// How long a task does not run although the explorer would run it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Pause {
+    /// If set, the task goes on with everything but this input.
+    pub(super) input: Option<Input>,
     until: Moment,
     /// The moment after half of its steps.
     halfway: Moment,
@@ -64,6 +63,22 @@ pub(super) struct Pause {
     pub(super) nanos: u64,
     /// How often time passes meanwhile.
     pub(super) ticks: u32,
+}
+
+/// Something that is ready for a task to take.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Input {
+    /// A message of a network. The later messages of its sender may have to wait behind it.
+    Message(Sent),
+    /// Any other op, such as a receive from a channel.
+    Op(u64),
+}
+
+/// An input of a task, by the numbers that it has in one execution.
+type InputId = (Process, Result<u32, u64>);
+
+fn input_id(preview: Preview) -> InputId {
+    (preview.mover, preview.message.map(|Message(number)| number).ok_or(preview.op))
 }
 
 /// A choice of a mover, in terms that mean the same in other executions.
@@ -81,6 +96,25 @@ pub(super) struct Move {
 }
 
 impl Intervention {
+    /// Whether it counts as a deviation. The end of a fault, and the outcomes that a fault leads to, are part of that fault.
+    pub(super) fn counts(&self) -> bool {
+        match self.effect {
+            Effect::Pause(_) => true,
+            Effect::Replace(made) | Effect::Insert(made) => {
+                let is_arrival = self.mover == Process::CLOCK && made.message.is_some();
+                made.fault.is_some() || self.mover != Process::FAULTS && !is_arrival
+            }
+        }
+    }
+
+    /// One pause that lasts from the beginning of this intervention to the end of a `later` pause of the same task.
+    pub(super) fn joined_with(self, later: &Self) -> Option<Self> {
+        let (Effect::Pause(first), Effect::Pause(last)) = (self.effect, later.effect) else { return None };
+        let input = first.input.filter(|_| last.input.is_some());
+        (self.mover == later.mover && first.end <= last.end)
+            .then_some(Self { effect: Effect::Pause(Pause { input, ..last }), ..self })
+    }
+
     /// An inserted move that happens where an earlier intervention begins instead.
     pub(super) fn advanced_to(self, earlier: &Self) -> Option<Self> {
         matches!(self.effect, Effect::Insert(_)).then_some(Self { after: earlier.begins, ..self })
@@ -102,78 +136,9 @@ impl Intervention {
     }
 }
 
-/// The interventions that lead to a position, in the order of their steps. `live` has to record its events.
-pub(super) fn read(live: &mut Live<'_>, explorer: &AnyExplorer, position: &Position) -> Option<Vec<Intervention>> {
-    let mut driven = Driven::begin(live, explorer);
-    let moments = Moments::new(driven.live);
-    let mut reader = Reader { moments, last_steps: IdMap::default(), paused: IdMap::default(), all: Vec::new() };
-    let mut deviations = position.deviations.iter().peekable();
-    for step in 0..position.steps {
-        let delays = deviations.next_if(|next| next.step == step).map_or(0, |next| next.delays);
-        let choices: Vec<Choice> = driven.choices().take(delays as usize + 1).collect();
-        let (choice, before) = (*choices.get(delays as usize)?, driven.live.world().state.clock.now());
-        let mover = reader.note_choice(driven.live.world(), step, &choices)?;
-        driven.step(choice)?;
-        reader.note_step(driven.live, mover, driven.live.world().state.clock.now() > before);
-    }
-    Some(reader.all)
-}
-
-struct Reader {
-    moments: Moments,
-    /// The last step of each mover.
-    last_steps: IdMap<Process, Moment>,
-    /// The movers that pause now, each with the index of that intervention.
-    paused: IdMap<Process, usize>,
-    all: Vec<Intervention>,
-}
-
-impl Reader {
-    /// Adds the interventions with which [`play`] passes over all `choices` but the last. Returns the mover of that one.
-    fn note_choice(&mut self, world: &World, step: u32, choices: &[Choice]) -> Option<Process> {
-        let (choice, passed) = choices.split_last()?;
-        let mover = world.fairness().preview(*choice)?.mover;
-        self.paused.remove(&mover);
-        let (begins, index) = (self.moments.last(), |moment| self.moments.find(moment, Matching::ByText));
-        for other in passed {
-            let Preview { mover: other_mover, now: due, .. } = world.fairness().preview(*other)?;
-            if other_mover == mover || mover.is_environment() {
-                let made = Move::of(world, *choice, &self.moments)?;
-                let (after, effect) = match made.message {
-                    _ if mover.is_environment() && !made.is_outcome => (begins, Effect::Insert(made)),
-                    // The task has not passed over that message before, so the message alone says when this applies.
-                    Some((sent, _)) if index(sent) > index(self.last_step(mover)) => (sent, Effect::Replace(made)),
-                    _ => (self.last_step(mover), Effect::Replace(made)),
-                };
-                self.all.push(Intervention { step, mover, after, begins, effect });
-                break;
-            }
-            if !self.paused.contains_key(&other_mover) {
-                self.paused.insert(other_mover, self.all.len());
-                let (after, effect) = (self.last_step(other_mover), Effect::Pause(Pause { due, ..Pause::default() }));
-                self.all.push(Intervention { step, mover: other_mover, after, begins, effect });
-            }
-        }
-        Some(mover)
-    }
-
-    /// Extends the pauses by a step.
-    fn note_step(&mut self, live: &Live<'_>, mover: Process, has_time_passed: bool) {
-        self.moments.push(live, mover);
-        self.last_steps.insert(mover, self.moments.last());
-        let end = self.moments.steps();
-        for index in self.paused.values() {
-            let Intervention { step, effect: Effect::Pause(pause), .. } = &mut self.all[*index] else { continue };
-            let (until, halfway) = (self.moments.last(), self.moments.after(step.midpoint(end)));
-            let (nanos, ticks) = (until.now.saturating_sub(pause.due), pause.ticks + u32::from(has_time_passed));
-            *pause = Pause { until, halfway, end, due: pause.due, nanos, ticks };
-        }
-        self.paused.retain(|task, _| task.is_environment() || live.world().state.tasks.is_live(*task));
-    }
-
-    fn last_step(&self, mover: Process) -> Moment {
-        self.last_steps.get(&mover).copied().unwrap_or_default()
-    }
+/// How many of these interventions count as deviations.
+pub(super) fn count(interventions: &[Intervention]) -> u64 {
+    interventions.iter().filter(|it| it.counts()).count() as u64
 }
 
 impl Move {

@@ -1,12 +1,12 @@
 //! Runs a program with a list of interventions.
 
 use super::{
-    Effect, Intervention, Move,
+    Effect, Input, Intervention, Move,
     moments::{Matching, Moment, Moments},
 };
 use delay_core::{
     ids::Process,
-    world::{Choice, World},
+    world::{Choice, World, state::preview::Preview},
 };
 use delay_explorers::search::execution::driven::Driven;
 
@@ -60,20 +60,37 @@ impl Player {
         if inserted.is_some() {
             return inserted;
         }
-        let pauses = |mover: Process| {
-            let lasts = |effect| matches!(effect, Effect::Pause(pause) if !self.has_come(pause.until, now));
-            world.state.choosing().is_none() && active.iter().any(|(_, it)| it.mover == mover && lasts(it.effect))
+        let pauses = |preview: Preview| {
+            let holds = |effect| match effect {
+                Effect::Pause(pause) => {
+                    pause.input.is_none_or(|input| self.takes(preview, input)) && !self.has_come(pause.until, now)
+                }
+                _ => false,
+            };
+            world.state.choosing().is_none()
+                && active.iter().any(|(_, it)| it.mover == preview.mover && holds(it.effect))
         };
-        // Only the explorer's own first choice may be a move of the environment that no intervention asks for.
-        let is_allowed = |delays: usize, mover: Process| !pauses(mover) && (delays == 0 || !mover.is_environment());
+        // Only the explorer's own first choice may be a fault or a move of the environment that no intervention asks for.
         let (choice, mover) = driven.choices().enumerate().find_map(|(delays, choice)| {
-            Some((choice, world.fairness().preview(choice)?.mover)).filter(|(_, mover)| is_allowed(delays, *mover))
+            let preview = world.fairness().preview(choice)?;
+            let is_ordinary = || !preview.mover.is_environment() && world.fairness().fault_of(choice).is_none();
+            ((delays == 0 || is_ordinary()) && !pauses(preview)).then_some((choice, preview.mover))
         })?;
         let replaced = active.iter().find_map(|(index, it)| match it.effect {
             Effect::Replace(made) if it.mover == mover => Some((self.find(world, mover, made)?, Some(*index))),
             _ => None,
         });
         replaced.or(Some((choice, None)))
+    }
+
+    /// Whether the previewed choice takes this `input`.
+    fn takes(&self, preview: Preview, input: Input) -> bool {
+        match input {
+            Input::Message(sent) => {
+                preview.message.is_some() && preview.message == self.moments.message(sent, self.matching)
+            }
+            Input::Op(op) => preview.message.is_none() && preview.op == op,
+        }
     }
 
     fn has_come(&self, moment: Moment, now: u64) -> bool {

@@ -1,6 +1,6 @@
 //! Random executions of a small cluster with all kinds of faults are read as interventions, and played again.
 
-use super::{Effect, Matching, play, read};
+use super::{Effect, Matching, Pause, play, read};
 use delay_api::{
     choose::choose,
     net::{Delivery, Network},
@@ -9,6 +9,7 @@ use delay_api::{
     time::{Duration, timeout},
 };
 use delay_core::{
+    ids::Message,
     live::{BodyFuture, Live, Options},
     random::SplitMix64,
 };
@@ -46,12 +47,15 @@ fn playing_what_was_read_repeats_the_execution() {
     };
     let mut live = Live::new(&body, Options { faults, ..Options::default() });
     live.set_recording(true);
-    let mut effects = [0; 3];
-    for seed in 0..60 {
+    let mut effects = [0; 4];
+    for seed in 0..200 {
         let explorer = registry::by_name(["rtc", "rr"][seed % 2], 0).unwrap();
         let (mut driven, mut random) = (Driven::begin(&mut live, &explorer), SplitMix64::new(seed as u64));
         while driven.at.steps < STEPS && driven.first().is_some() {
-            let choices: Vec<_> = driven.choices().collect();
+            let mut choices: Vec<_> = driven.choices().collect();
+            // Every third message is late: it mostly waits for as long as anything else can happen.
+            let message_of = |choice| driven.live.world().fairness().preview(choice).and_then(|it| it.message);
+            choices.sort_by_key(|choice| message_of(*choice).is_some_and(|Message(number)| number % 3 == 1));
             let index = if random.below(4) == 0 { random.below(choices.len()) } else { 0 };
             driven.step(choices[index]).unwrap();
         }
@@ -59,6 +63,7 @@ fn playing_what_was_read_repeats_the_execution() {
         let interventions = read(&mut live, &explorer, &end).unwrap();
         for intervention in &interventions {
             effects[match intervention.effect {
+                Effect::Pause(Pause { input: Some(_), .. }) => 3,
                 Effect::Pause(_) => 0,
                 Effect::Replace(_) => 1,
                 Effect::Insert(_) => 2,

@@ -13,8 +13,7 @@ use delay_core::{
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Condition {
     PausedTask(Process),
-    PausedNode(Process),
-    /// A host pauses, and no task gets its messages (`rolling.rs`).
+    /// All tasks of a host pause, and the messages that the host has sent wait too.
     Outage(Process),
     /// A task gets no messages from one sender.
     SlowLink {
@@ -29,7 +28,6 @@ impl Condition {
     fn prevents(self, world: &World, offer: Offer) -> bool {
         match self {
             Self::PausedTask(task) => offer.task == task,
-            Self::PausedNode(node) => world.state.tasks.node_of(offer.task) == Some(node),
             Self::Outage(host) => {
                 let is_out = |process| world.fairness().host_of(process) == host;
                 is_out(offer.task) || matches!(offer.cause, Cause::Message { sender } if is_out(sender))
@@ -65,8 +63,9 @@ impl Conditions {
         }
     }
 
-    pub(super) fn move_outage(&mut self, host: Process, end: End) {
-        self.0.retain(|(condition, _)| !matches!(condition, Condition::Outage(_)));
+    /// Ends the outage of the `previous` host, and begins one of this `host`.
+    pub(super) fn move_outage(&mut self, previous: Option<Process>, host: Process, end: End) {
+        self.0.retain(|(condition, _)| Some(*condition) != previous.map(Condition::Outage));
         self.begin(Condition::Outage(host), end);
     }
 

@@ -16,12 +16,12 @@ const OVERHANGS: [u32; 3] = [8, 16, 64];
 /// The steps that follow the last condition.
 const AFTERMATH: u32 = 24;
 
+/// Further steps in which the program can react to a fault at the end of the window. These are never doubled.
+const REACTION_STEPS: u32 = 48;
+
 /// With one chance in so many, these numbers of steps are doubled, again and again.
 const DOUBLED_ONE_IN: usize = 5;
 const DOUBLINGS_MAX: usize = 6;
-
-/// After so many incidents the short ones have shown most of what they can, so every second incident has four times the steps.
-const SHORT_INCIDENTS: u64 = 1 << 15;
 
 /// In a program that ends, one incident in so many begins at any step of the default schedule.
 const ANYWHERE_ONE_IN: usize = 8;
@@ -30,7 +30,6 @@ const ANYWHERE_ONE_IN: usize = 8;
 const PAUSES: [u32; 4] = [0, 3, 6, 12];
 const SLOW_LINKS: [u32; 4] = [0, 12, 32, 32];
 const MESSAGE_FAULTS: [u32; 2] = [4, 12];
-const NODE_FAULTS: [u32; 3] = [2, 5, 8];
 
 /// Most incidents that are long enough have a rolling outage, which stays at one host for about so many steps.
 const OUTAGE_STEPS: [u32; 2] = [8, 24];
@@ -53,7 +52,6 @@ pub(super) struct Mix {
     pub(super) pauses: u32,
     pub(super) slow_links: u32,
     pub(super) message_faults: u32,
-    pub(super) node_faults: u32,
     /// The steps for which a rolling outage stays at one host, if the incident has such an outage.
     pub(super) outage_steps: Option<u32>,
     /// `None` if conditions last for a number of steps.
@@ -67,10 +65,9 @@ pub(super) struct Mix {
 }
 
 impl Mix {
-    /// `number` counts the earlier incidents. `length` is that of the default schedule, if it ends.
-    pub(super) fn draw(number: u64, length: Option<u32>, random: &mut SplitMix64) -> Self {
-        let base = if number >= SHORT_INCIDENTS { any([1, 4], random) } else { 1 };
-        let scale = base << (0..DOUBLINGS_MAX).take_while(|_| random.below(DOUBLED_ONE_IN) == 0).count();
+    /// `length` is that of the default schedule, if it ends.
+    pub(super) fn draw(length: Option<u32>, random: &mut SplitMix64) -> Self {
+        let scale = 1 << (0..DOUBLINGS_MAX).take_while(|_| random.below(DOUBLED_ONE_IN) == 0).count();
         let latest = match length {
             Some(length) if random.below(ANYWHERE_ONE_IN) == 0 => length,
             Some(length) => (length / 2).min(START_MAX * scale),
@@ -78,7 +75,7 @@ impl Mix {
         };
         // A share of the incidents begins with the first step, where many bugs lie.
         let start = (random.below(latest as usize * 9 / 8 + 1) as u32).saturating_sub(latest / 8);
-        let span = any(LENGTHS, random) * any([base, scale], random);
+        let span = any(LENGTHS, random) * any([1, scale], random);
         let end = start + length.map_or(span, |length| span.min(LENGTHS[0] + 2 * length));
         let rolls = span > LENGTHS[0] && random.below(3) > 0;
         // Fewer pauses and slow links let the remaining hosts make progress during an outage.
@@ -86,11 +83,10 @@ impl Mix {
         Self {
             window: start..end,
             last_step: end + any(OVERHANGS, random) * scale,
-            aftermath: AFTERMATH * scale,
+            aftermath: AFTERMATH * scale + REACTION_STEPS,
             pauses: any(PAUSES, random) / divisor,
             slow_links: any(SLOW_LINKS, random) / divisor,
             message_faults: any(MESSAGE_FAULTS, random),
-            node_faults: any(NODE_FAULTS, random),
             outage_steps: rolls.then(|| any(OUTAGE_STEPS, random) * scale),
             half_waits: (random.below(IN_STEPS_ONE_IN) > 0)
                 .then(|| any(HALF_WAITS, random) * u64::from(any([1, scale], random))),
@@ -100,7 +96,7 @@ impl Mix {
         }
     }
 
-    /// The same for a bound on delays, which shuffling or many pauses would use up before the first fault.
+    /// The mix for a bounded incident. Shuffling or many pauses would use up the bound before the first fault.
     pub(super) fn frugal(self) -> Self {
         Self {
             shuffles: false,

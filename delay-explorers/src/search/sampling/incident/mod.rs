@@ -51,15 +51,9 @@ pub(crate) struct Incident<'w> {
 }
 
 impl<'w> Incident<'w> {
-    /// `number` counts the earlier incidents. `length` is that of the default schedule, if it ends.
-    pub(crate) fn new(
-        number: u64,
-        mut random: SplitMix64,
-        waits: &'w mut Waits,
-        length: Option<u32>,
-        is_bounded: bool,
-    ) -> Self {
-        let mix = Mix::draw(number, length, &mut random);
+    /// `length` is that of the default schedule, if it ends.
+    pub(crate) fn new(mut random: SplitMix64, waits: &'w mut Waits, length: Option<u32>, is_bounded: bool) -> Self {
+        let mix = Mix::draw(length, &mut random);
         let mix = if is_bounded { mix.frugal() } else { mix };
         Self {
             rolling: mix.outage_steps.map(Rolling::new),
@@ -149,9 +143,10 @@ impl<'w> Incident<'w> {
     fn roll_outage(&mut self, world: &World, is_idle: bool) -> bool {
         // With ordered time, no round of the protocol could pass while a host stands still.
         self.rolling.take_if(|_| !world.state.environment.plan.lets_time_pass());
+        let previous = self.rolling.as_ref().and_then(|it| it.host);
         let host = self.rolling.as_mut().and_then(|it| it.advance(world, self.step, is_idle, &mut self.random));
         let end = End { time: u64::MAX, step: self.mix.last_step };
-        host.inspect(|host| self.conditions.move_outage(*host, end)).is_some()
+        host.inspect(|host| self.conditions.move_outage(previous, *host, end)).is_some()
     }
 
     fn is_shuffling(&self) -> bool {
@@ -189,7 +184,7 @@ impl<'w> Incident<'w> {
             let others = tasks.present().iter().copied().filter(|task| tasks.is_live(*task));
             let task = if self.random.below(3) == 0 { self.any(others)? } else { task };
             let node = tasks.node_of(task).filter(|_| self.random.below(3) == 0);
-            return Some(node.map_or(Condition::PausedTask(task), Condition::PausedNode));
+            return Some(node.map_or(Condition::PausedTask(task), Condition::Outage));
         }
         let Cause::Message { sender } = cause else { return None };
         self.happens(self.mix.slow_links).then_some(Condition::SlowLink { from: sender, to: task })
@@ -204,7 +199,9 @@ impl<'w> Incident<'w> {
         if !world.state.environment.has_faults_left() {
             return None;
         }
-        if self.rolling.as_ref().is_none_or(|it| it.has_moved) && self.happens(self.mix.node_faults) {
+        // The first fault of a node is equally likely at each step of the window, and the next one at each remaining step.
+        let steps_left = (self.mix.window.end - self.step) as usize;
+        if self.rolling.as_ref().is_none_or(|it| it.has_moved) && self.random.below(steps_left + 1) == 0 {
             let faults: Vec<_> = faults_of(Process::FAULTS).collect();
             let of_kind = self.any(faults.chunk_by(|one, other| one.1.kind == other.1.kind))?;
             let node = offer.and_then(|offer| world.state.tasks.node_of(offer.task));

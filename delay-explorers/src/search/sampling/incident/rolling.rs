@@ -15,7 +15,7 @@ pub(super) struct Rolling {
     steps: u32,
     /// The earliest step of the next move; `None` if the move is due at once.
     moves_at: Option<u32>,
-    host: Option<Process>,
+    pub(super) host: Option<Process>,
     /// The node that a fault has just hit. The outage would hide how that node recovers.
     spared: Option<Process>,
     /// Faults of nodes wait for the first move, so that they can hit a host that catches up.

@@ -1,0 +1,252 @@
+//! Runs delay tests in a build that is not optimised, while the optimised build is made in the background.
+//!
+//! Each test first gets its budget. A test that runs out of time without a finding is *postponed*, and searches again with a larger
+//! budget for as long as the build takes. The tests that have no result by then run in the optimised build, with their usual budget.
+//!
+//! Invariant: a run that ends earlier, for example at a failure, does not wait for the optimised build.
+
+use super::{
+    OnFailure, Plan, Provisional, RunEvent,
+    interrupt::Wish,
+    outcome::{Leave, Status, TestRun},
+};
+use crate::{exit::error::Error, suite::discover::Test};
+use delay_formats::protocol::Overrides;
+use std::{
+    ops::ControlFlow,
+    sync::atomic::Ordering,
+    time::{Duration, Instant},
+};
+
+/// The optimised build starts once the tests have run for so long, or once a test is postponed.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+
+/// How many times its budget a postponed test gets. Optimising makes a search about that much faster.
+const TIME_FACTOR: u32 = 16;
+
+/// The optimised build of the tests. Dropping it cancels the build.
+pub(crate) trait OptimisedBuild {
+    /// Starts the build in the background.
+    fn start(&mut self) -> Result<(), Error>;
+    /// Whether the started build has ended, with or without success.
+    fn has_ended(&mut self) -> bool;
+    /// Waits for the started build, and returns its tests.
+    fn finish(self) -> Result<Vec<Test>, Error>;
+}
+
+/// A test that has no result yet.
+struct Entry {
+    /// The test's place in the run.
+    index: usize,
+    test: Test,
+    is_started: bool,
+    /// The latest search that has run out of time. It is reported only if the run ends before the test has had another turn.
+    postponed: Option<Box<TestRun>>,
+}
+
+/// Runs a plan whose tests are numbered from `first`. Returns whether the run goes on.
+pub(crate) fn run(
+    plan: &Plan<'_>,
+    first: usize,
+    (mut build, patience): (impl OptimisedBuild, Duration),
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+) -> Result<ControlFlow<()>, Error> {
+    let entry = |(index, test)| Entry { index, test, is_started: false, postponed: None };
+    let mut entries: Vec<Entry> = (first..).zip(plan.tests.iter().cloned()).map(entry).collect();
+    let (state, began) = (&Provisional::default(), Instant::now());
+    for time_factor in [None, Some(TIME_FACTOR)] {
+        let overrides = Overrides { time_factor, ..plan.overrides.clone() };
+        let provisional = Plan { overrides, provisional: Some(state), ..plan.with(plan.tests) };
+        let flow = round(&provisional, &mut entries, |event| {
+            let is_due = matches!(event, RunEvent::Postponed(_)) || began.elapsed() >= patience;
+            tell(event)?;
+            if state.is_building.load(Ordering::Relaxed) {
+                state.is_superseded.store(build.has_ended(), Ordering::Relaxed);
+            } else if is_due && plan.interrupt.wish() == Wish::GoOn {
+                state.is_building.store(true, Ordering::Relaxed);
+                tell(RunEvent::Optimising)?;
+                build.start()?;
+            }
+            Ok(())
+        })?;
+        if flow.is_break() {
+            drop(build);
+            return report_postponed(plan, entries, tell).map(ControlFlow::Break);
+        }
+        if entries.is_empty() {
+            return Ok(flow);
+        }
+    }
+    tell(RunEvent::Rebuilding)?;
+    let (started, rebuilt) = (Instant::now(), build.finish());
+    tell(RunEvent::Rebuilt(started.elapsed()))?;
+    let rebuilt = match rebuilt {
+        Ok(rebuilt) => rebuilt,
+        Err(error) => return report_postponed(plan, entries, tell).and(Err(error)),
+    };
+    for Entry { test, .. } in &mut entries {
+        test.renew(&rebuilt);
+    }
+    let flow = round(plan, &mut entries, &mut tell)?;
+    report_postponed(plan, entries, tell).map(|()| flow)
+}
+
+/// Runs the tests of the `entries` with the settings of a `plan`, and removes the entries that get a result. Returns whether the run goes on.
+fn round(
+    plan: &Plan<'_>,
+    entries: &mut Vec<Entry>,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+) -> Result<ControlFlow<()>, Error> {
+    let tests: Vec<Test> = entries.iter().map(|entry| entry.test.clone()).collect();
+    let (mut ended, mut has_failed) = (Vec::new(), false);
+    super::run(&plan.with(&tests), |event| {
+        let event = match event {
+            RunEvent::Started(at) if std::mem::replace(&mut entries[at].is_started, true) => RunEvent::Quiet,
+            RunEvent::Ended(at, run) if run.story.is_postponed => {
+                // A test that was killed because the optimised build is ready has no result to keep.
+                if run.story.finished.is_some() {
+                    entries[at].postponed = Some(run);
+                }
+                RunEvent::Postponed(at)
+            }
+            RunEvent::Ended(at, run) => {
+                has_failed |= !run.status().is_success();
+                ended.push(entries[at].index);
+                RunEvent::Ended(at, run)
+            }
+            event => event,
+        };
+        tell(event.renumbered(|at| entries[at].index))
+    })?;
+    entries.retain(|entry| !ended.contains(&entry.index));
+    let stops = plan.interrupt.wish() != Wish::GoOn || has_failed && plan.on_failure == OnFailure::Stop;
+    Ok(if stops { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+}
+
+/// Reports what the postponed tests have covered, when the run ends early.
+///
+/// An error such as a missing expected failure may only be due to the slow build, so such a test counts as not run.
+fn report_postponed(
+    plan: &Plan<'_>,
+    entries: Vec<Entry>,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+) -> Result<(), Error> {
+    for Entry { index, postponed, .. } in entries {
+        let Some(mut run) = postponed.filter(|run| !matches!(run.status(), Status::Error(_))) else { continue };
+        if plan.interrupt.wish() != Wish::GoOn {
+            run.leave = Leave::Stopped;
+        }
+        run.story.notes.push("this search was not optimised, because the run has ended before that build".to_owned());
+        tell(RunEvent::Ended(index, run))?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use super::*;
+    use crate::run::{
+        interrupt::Interrupt,
+        tests::{FINISHED, STARTED, agreeing, script},
+    };
+    use delay_formats::protocol::Command;
+
+    const NEVER: Duration = Duration::from_hours(1);
+
+    /// A build in which all tests pass.
+    struct Build {
+        test: Test,
+        is_instant: bool,
+    }
+
+    impl OptimisedBuild for Build {
+        fn start(&mut self) -> Result<(), Error> {
+            Ok(())
+        }
+
+        fn has_ended(&mut self) -> bool {
+            self.is_instant
+        }
+
+        fn finish(self) -> Result<Vec<Test>, Error> {
+            Ok(vec![self.test])
+        }
+    }
+
+    fn passes() -> String {
+        format!("say '{STARTED}'; say '{FINISHED}'")
+    }
+
+    fn runs_out_of_time() -> String {
+        format!("{}; exec sleep 1000", agreeing("1", u64::MAX))
+    }
+
+    /// Runs these shell scripts as the tests of a provisional build, and lists the events.
+    fn events(bodies: &[&str], patience: Duration, is_instant: bool) -> String {
+        let directory = tempfile::tempdir().unwrap();
+        let build = Build { test: script(directory.path(), "optimised", &passes()), is_instant };
+        let scripts = bodies.iter().enumerate().map(|(at, body)| script(directory.path(), &format!("t{at}"), body));
+        let plan = Plan {
+            tests: &scripts.collect::<Vec<_>>(),
+            request: Command::Test,
+            overrides: Overrides::default(),
+            threads: 1,
+            cores: 1,
+            on_failure: OnFailure::Stop,
+            interrupt: &Interrupt::default(),
+            provisional: None,
+        };
+        let mut events = Vec::new();
+        let tell = |event| {
+            match event {
+                RunEvent::Ended(index, run) if run.status() == Status::Passed => events.push(format!("Pass({index})")),
+                RunEvent::Ended(index, run) if run.status().is_success() => events.push(format!("Open({index})")),
+                RunEvent::Ended(index, _) => events.push(format!("Fail({index})")),
+                RunEvent::Started(_) | RunEvent::Postponed(_) | RunEvent::Optimising | RunEvent::Rebuilding => {
+                    events.push(format!("{event:?}"));
+                }
+                _ => {}
+            }
+            Ok(())
+        };
+        _ = run(&plan, 0, (build, patience), tell).unwrap();
+        events.join(" ")
+    }
+
+    #[test]
+    fn a_running_test_starts_again_when_the_optimised_build_is_ready() {
+        let events = events(&["exec sleep 1000", "exit 1"], Duration::ZERO, true);
+        assert_eq!(events, "Started(0) Optimising Postponed(0) Rebuilding Pass(0) Started(1) Pass(1)");
+    }
+
+    #[test]
+    fn a_later_test_gets_its_budget_and_its_failure_ends_the_wait() {
+        let events = events(&[&runs_out_of_time(), "exit 1"], NEVER, false);
+        assert_eq!(events, "Started(0) Postponed(0) Optimising Started(1) Fail(1) Open(0)");
+    }
+
+    #[test]
+    fn a_postponed_test_searches_for_longer_during_the_build() {
+        let body = format!("grep -q time_factor \"$CARGO_DELAY_REQUEST\" && exit 1; {}", runs_out_of_time());
+        assert_eq!(events(&[&body], NEVER, false), "Started(0) Postponed(0) Optimising Fail(0)");
+    }
+
+    #[test]
+    fn a_test_that_runs_out_of_time_twice_waits_for_the_build() {
+        let events = events(&[&runs_out_of_time()], NEVER, false);
+        assert_eq!(events, "Started(0) Postponed(0) Optimising Postponed(0) Rebuilding Pass(0)");
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", not(delay_portable)))]
+    fn a_test_that_is_killed_for_its_memory_causes_no_second_build() {
+        let greedy = format!("{}; exec sleep 1000", agreeing("null", 1));
+        assert_eq!(events(&[&greedy], NEVER, false), "Started(0) Open(0)");
+    }
+
+    #[test]
+    fn a_failure_ends_the_run_without_a_second_build() {
+        assert_eq!(events(&[&passes(), "exit 1", &passes()], NEVER, false), "Started(0) Pass(0) Started(1) Fail(1)");
+    }
+}
