@@ -452,7 +452,10 @@ impl<'b> Run<'_, 'b> {
             });
             let bound = resolved.config.bound().reason_to_include(failure.distance());
             let reason = pin.or(bound.map(|reason| Row::sentence("bound: ", reason)));
-            finding.report.rows.extend(reason.into_iter().flat_map(|reason| [Row::BLANK, reason]));
+            // The commands that replay and pin the trace stay in the last paragraph.
+            let rows = &mut finding.report.rows;
+            let at = path.and(rows.iter().rposition(|row| *row == Row::BLANK)).unwrap_or(rows.len());
+            rows.splice(at..at, reason.into_iter().flat_map(|reason| [Row::BLANK, reason]));
         }
         self.emitter.send(Event::Finding(finding.clone()));
         finding.report.to_string()
