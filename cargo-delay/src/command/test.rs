@@ -68,6 +68,7 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     let terminal = Terminal::stderr(verbosity(output));
     let meter = Meter::new(runner.show_progress, tests.len());
     let mut report = Report::new(&tests, skipped, terminal, meter);
+    runner.partition.inspect(|_| report.set_partition());
     report.begin()?;
     let mut saved = SavedReport::of(settings.shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));

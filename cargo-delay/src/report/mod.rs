@@ -51,6 +51,11 @@ impl<'a, W: Write> Report<'a, W> {
         Self { tests, terminal, meter, running: BTreeMap::new(), started: Instant::now(), summary }
     }
 
+    /// The tests are one `--partition` of a run.
+    pub(crate) fn set_partition(&mut self) {
+        self.summary.is_partition = true;
+    }
+
     /// Says what will run.
     pub(crate) fn begin(&mut self) -> Result<(), Error> {
         let Self { tests, terminal, summary, .. } = self;

@@ -353,11 +353,17 @@ impl<W: Write> Terminal<W> {
                 pairs.accepted, pairs.left_out
             ))?;
         }
-        if summary.races_nothing() {
-            let (style, level) = if summary.needs_pairs { (ERROR, "error") } else { (WARNING, "warning") };
-            self.details(&format!(
-                "{style}{level}{style:#}: the run is inconclusive: its tests sent writing requests, but no pair was raced; -v says why"
-            ))?;
+        let doubts = [
+            (
+                summary.races_nothing(),
+                summary.needs_pairs,
+                "its tests sent writing requests, but no pair was raced; -v says why",
+            ),
+            (summary.sees_no_requests(), summary.needs_requests, "it was asked to race requests, but saw no request"),
+        ];
+        for (_, is_error, why) in doubts.into_iter().filter(|(applies, ..)| *applies) {
+            let (style, level) = if is_error { (ERROR, "error") } else { (WARNING, "warning") };
+            self.details(&format!("{style}{level}{style:#}: the run is inconclusive: {why}"))?;
         }
         if summary.pending > 0 {
             let traces = plural_of(summary.pending, "trace waits", "traces wait");

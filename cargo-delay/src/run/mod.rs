@@ -12,6 +12,7 @@ mod output;
 pub(crate) mod provisional;
 pub(crate) mod rounds;
 pub(crate) mod strict;
+pub(crate) mod user_files;
 mod watchdog;
 
 use crate::{
@@ -22,6 +23,7 @@ use crate::{
         interrupt::{Interrupt, Wish},
         outcome::{End, Leave, Position, Status, Story, TestRun},
         output::Output,
+        user_files::Journals,
         watchdog::Watchdog,
     },
     suite::discover::Test,
@@ -338,6 +340,7 @@ fn execute(
     output.wait(LEAK);
     events.read(&mut story).map_err(unusable)?;
     on_news(&mut story, None);
+    story.warnings.extend(restore_files(Journals::of(&files.scratch, child.id()), &mut family));
     let (end, leave) = match (stop.since, excess) {
         (Some(_), _) => (end(status), Leave::Stopped),
         (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),
@@ -350,6 +353,19 @@ fn execute(
     let has_failure = matches!(run.status(), Status::Failed | Status::ExpectedFailure);
     run.story.is_postponed |= is_too_slow && leave != Leave::Stopped && !has_failure;
     Ok(run)
+}
+
+/// Undoes the last schedules of a test that was killed. Returns the warnings about all that the test could not undo.
+fn restore_files(journals: Journals, family: &mut Family) -> Vec<String> {
+    let abandoned = journals.abandoned();
+    if !abandoned.is_empty() {
+        // The test binary may still be running its schedule.
+        family.kill();
+    }
+    for journal in abandoned {
+        journal.undo(|_| true);
+    }
+    journals.close()
 }
 
 fn end(status: ExitStatus) -> End {

@@ -73,8 +73,8 @@ fn mappings() {
 #[test]
 fn process_id() {
     after_a_race(|| {
-        fs::create_dir_all("ids").unwrap();
-        fs::File::create_new(format!("ids/{}", std::process::id())).unwrap();
+        fs::create_dir_all("../process-ids").unwrap();
+        fs::File::create_new(format!("../process-ids/{}", std::process::id())).unwrap();
     });
 }
 

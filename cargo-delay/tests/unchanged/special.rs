@@ -119,8 +119,8 @@ async fn hash_order() {
 #[tokio::test]
 async fn reads_its_own_past() {
     static RUNS: Mutex<u8> = Mutex::new(0);
-    if fs::remove_file("past").is_err() {
-        fs::write("past", "").unwrap();
+    if fs::remove_file("../past").is_err() {
+        fs::write("../past", "").unwrap();
     }
     assert_eq!(*RUNS.lock().unwrap(), 0);
 }

@@ -1,7 +1,8 @@
 //! Learns which parts of the results differ between two runs of one serial order, and leaves those parts out of comparisons.
 //!
 //! A masked value becomes `*`. A masked id becomes its number by first appearance, so it still shows whether two calls have got the
-//! same id. In a list without an order no id appears first, so there an id only shows how often it occurs.
+//! same id. In a list without an order no id appears first, so there an id only shows how often it occurs, and whether the list
+//! of an earlier write had it too.
 
 use super::numbers::Leeway;
 use crate::outcome::{
@@ -21,6 +22,15 @@ struct Mask {
     is_unordered: bool,
     /// The message of this assertion differs in its very form.
     is_whole: bool,
+}
+
+/// The ids in the results of the earlier calls, by their scopes.
+#[derive(Default)]
+struct Ids {
+    /// Those outside unordered lists, in the order of their first appearance.
+    numbered: BTreeMap<String, Vec<String>>,
+    /// Those in the unordered lists that writing calls have returned.
+    listed: BTreeSet<(String, String)>,
 }
 
 /// The name, the origin and the head of a result.
@@ -111,7 +121,7 @@ impl Masks {
 
     /// The results of `calls` without their random parts.
     pub(crate) fn apply<'a>(&self, calls: impl IntoIterator<Item = &'a Observed>) -> Vec<Value> {
-        let mut ids = BTreeMap::new();
+        let mut ids = Ids::default();
         calls.into_iter().map(|call| self.masked(call, Lists::Ordered, &|_, _| false, &mut ids)).collect()
     }
 
@@ -121,28 +131,22 @@ impl Masks {
         calls: impl IntoIterator<Item = &'a Observed>,
         leeway: &Leeway,
     ) -> Vec<Value> {
-        let mut ids = BTreeMap::new();
+        let mut ids = Ids::default();
         let masked = |call: &Observed| {
             self.masked(call, Lists::Sorted, &|path, word| leeway.is_id(&call.name, path, word), &mut ids)
         };
         calls.into_iter().map(masked).collect()
     }
 
-    /// `is_counted` says by its path whether a word is the number of a sequence. `ids` has the ids of earlier calls by their scopes.
-    fn masked(
-        &self,
-        call: &Observed,
-        lists: Lists,
-        is_counted: &dyn Fn(&str, &str) -> bool,
-        ids: &mut BTreeMap<String, Vec<String>>,
-    ) -> Value {
+    /// `is_counted` says by its path whether a word is the number of a sequence.
+    fn masked(&self, call: &Observed, lists: Lists, is_counted: &dyn Fn(&str, &str) -> bool, ids: &mut Ids) -> Value {
         let none = Mask::default();
         let mask = self.0.get(&key(call)).unwrap_or(&none);
         if mask.is_whole {
             return Value::Word(MASKED.to_owned());
         }
-        let mut all_words = None;
-        call.value.rewrite(if mask.is_unordered { Lists::Sorted } else { lists }, &mut |place, word| {
+        let (mut all_words, mut listed) = (None, Vec::new());
+        let masked = call.value.rewrite(if mask.is_unordered { Lists::Sorted } else { lists }, &mut |place, word| {
             // Sequences have the same numbers by chance, so each field of each call counts on its own. Random ids count together.
             let scope = match mask.paths.get(place.path) {
                 _ if is_counted(place.path, word) => format!("{} {}", call.name, place.path),
@@ -154,13 +158,25 @@ impl Masks {
                 let words = all_words.get_or_insert_with(|| mask.words(&[&call.value])).get(place.path);
                 let times = words
                     .map_or(1, |all| all.partition_point(|it| **it <= *word) - all.partition_point(|it| **it < *word));
-                return Some(if times > 1 { format!("one id {times} times") } else { MASKED.to_owned() });
+                let id = (!call.only_reads).then(|| (scope, word.to_owned()));
+                let is_known = id.as_ref().is_some_and(|id| ids.listed.contains(id));
+                listed.extend(id);
+                let shown = if is_known {
+                    "an id of an earlier response"
+                } else if times > 1 {
+                    "one id"
+                } else {
+                    MASKED
+                };
+                return Some(if times > 1 { format!("{shown} {times} times") } else { shown.to_owned() });
             }
-            let known = ids.entry(scope).or_default();
+            let known = ids.numbered.entry(scope).or_default();
             let index = known.iter().position(|it| it == word).unwrap_or(known.len());
             known.extend((index == known.len()).then(|| word.to_owned()));
             Some(format!("#{}", index + 1))
-        })
+        });
+        ids.listed.extend(listed);
+        masked
     }
 
     /// What is masked of the calls whose names `count`, such as "body.token of POST /login".

@@ -2,7 +2,7 @@
 
 use super::{
     messages::{Body, headers},
-    operations::{Operation, has_error},
+    operations::{Operation, has_error, has_internal_error},
     values::Value,
 };
 use crate::mismatch::{DOES_NOT_RETURN, is_failure};
@@ -17,6 +17,9 @@ pub(crate) const PASSES: &str = "passes";
 
 /// The codes of gRPC that stand for a 4xx.
 const GRPC_REFUSALS: [&str; 9] = ["3", "5", "6", "7", "8", "9", "10", "11", "16"];
+
+/// How the writing requests begin that have the same effect if they are sent twice (RFC 9110, section 9.2.2).
+const IDEMPOTENT_METHODS: [&str; 2] = ["PUT ", "DELETE "];
 
 /// One part of an outcome.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
@@ -62,6 +65,8 @@ impl Observed {
         let (mut head, mut is_refusal) = (response.status().to_owned(), response.status().starts_with('4'));
         if let Some(code) = response.grpc_status() {
             (head, is_refusal) = (format!("{head} grpc-status {code}"), GRPC_REFUSALS.contains(&code.as_str()));
+        } else if head.starts_with('2') && operation.is_some() && has_internal_error(&body) {
+            head += " with an internal error";
         } else if head.starts_with('2') && operation.is_some() && has_error(&body) {
             (head, is_refusal) = (format!("{head} with an error"), true);
         }
@@ -101,15 +106,20 @@ impl Observed {
         Self { name: call.name.0.clone(), value: Value::of_text(result), is_refusal, ..Self::default() }
     }
 
-    /// A request of the service counts if it writes, is not refused, and does not repeat one of the idempotency `keys`.
+    /// A request of the service counts if it writes, is not refused, and is no repetition.
+    ///
+    /// `keys` identify the earlier requests that may be repeated: by an `Idempotency-Key`, or for a `PUT` or `DELETE` by their contents.
     fn of_outgoing(call: &Call, keys: &mut BTreeSet<(String, String)>) -> Option<Self> {
         let request = Message::request(&call.request.to_bytes())
             .filter(|it| it.is_writing() && !Self::of_response(call).is_refusal)?;
-        let is_repeated = request.header("idempotency-key").is_some_and(|key| !keys.insert((call.name.0.clone(), key)));
+        let (path, body) = (Value::of_text(&request.target().replace('/', " ")), Body::of(&request));
+        let is_idempotent = IDEMPOTENT_METHODS.iter().any(|method| call.request.0.starts_with(method));
+        let contents = is_idempotent.then(|| format!("{:?} {path} {}", request.header("host"), body.field().1));
+        let key = request.header("idempotency-key").or(contents);
+        let is_repeated = key.is_some_and(|key| !keys.insert((call.name.0.clone(), key)));
         if is_repeated || Operation::of(&request).is_some_and(|it| it.only_reads) {
             return None;
         }
-        let (path, body) = (Value::of_text(&request.target().replace('/', " ")), Body::of(&request));
         Some(Self {
             name: format!("the service sends {}", call.name.0),
             is_oversized: matches!(body, Body::Oversized(_)),

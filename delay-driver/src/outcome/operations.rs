@@ -4,6 +4,11 @@ use super::messages::Body;
 use delay_sim::http::Message;
 use serde_json::Value as Json;
 
+/// JSON-RPC 2.0, section 5.1.
+const JSON_RPC_INTERNAL_ERROR: i64 = -32603;
+/// The convention of Apollo Server, which other servers follow.
+const GRAPHQL_INTERNAL_ERROR: &str = "INTERNAL_SERVER_ERROR";
+
 /// What one request asks for. A batch counts as one operation.
 pub(crate) struct Operation {
     pub(crate) name: String,
@@ -114,6 +119,16 @@ impl Operation {
 /// Whether the response to an [`Operation`] reports an error.
 pub(super) fn has_error(response: &Body) -> bool {
     matches!(response, Body::Json(json) if batch(json).iter().any(|it| !it["error"].is_null() || !it["errors"][0].is_null()))
+}
+
+/// Whether such a response reports a fault of the server, like the status 500, and not a refusal of the request.
+pub(super) fn has_internal_error(response: &Body) -> bool {
+    let is_internal = |answer: &Json| {
+        let mut errors = answer["errors"].as_array().into_iter().flatten();
+        answer["error"]["code"] == JSON_RPC_INTERNAL_ERROR
+            || errors.any(|it| it["extensions"]["code"] == GRAPHQL_INTERNAL_ERROR)
+    };
+    matches!(response, Body::Json(json) if batch(json).iter().any(is_internal))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Races each HTTP request of a test against a copy of itself, and against the test's next writing request.
+//! Races each HTTP request of a test against a copy of itself, against the test's next write, and a write against the next read.
 //!
 //! Two copies may only race at a boundary, such as the last item in stock. So a request is first repeated serially. If its answer
 //! changes, the copies also race from the last state in which the answer was the usual one. Copies of a read race only if its answer changes.
@@ -26,15 +26,24 @@ use delay_sim::{
     scenario::{Call, Callable, NO_RESPONSE, REQUESTS, Role, Scenario, Status, Tempo, Text},
     wire::{Fact, Settings, Switch},
 };
-use std::{collections::BTreeSet, io, rc::Rc, slice, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    rc::Rc,
+    slice,
+    time::Duration,
+};
 
 const USES_RESPONSE: &str = "the second request needs the response to the first";
 
 /// How often a request is repeated in search of a boundary.
 const REPETITIONS: usize = 12;
 
-/// Its copy, its copy at a boundary, and its neighbour in both orders.
-const SCENARIOS_PER_REQUEST: usize = 4;
+/// A pair races in both orders, or as two copies with and without a boundary.
+const SCENARIOS_PER_PAIR: usize = 2;
+
+/// With the default budget, no further repetition of a pair begins once the repetitions have taken this long.
+const REPETITIONS_TIME: Duration = Duration::from_secs(20);
 
 /// With the default budget, each scenario may take this long on top of the test's time.
 const SCENARIO_TIME: Duration = Duration::from_mins(4);
@@ -76,7 +85,8 @@ pub(crate) fn is_match(pattern: &str, pair: &str) -> bool {
     pairs.is_some_and(|((a, b), (c, d))| fits(a, c) && fits(b, d) || fits(a, d) && fits(b, c))
 }
 
-/// The pairs that may race: each request with itself, and with the next writing request. A read that the test repeats counts once.
+/// The pairs that may race: each request with itself and with the next write, and each write with the read that follows it.
+/// A read that the test repeats counts once.
 fn pairs(requests: &[Callable]) -> Vec<[usize; 2]> {
     let (mut pairs, mut reads) = (Vec::new(), BTreeSet::new());
     for (at, request) in requests.iter().enumerate() {
@@ -85,10 +95,31 @@ fn pairs(requests: &[Callable]) -> Vec<[usize; 2]> {
             Role::Read if reads.insert(&request.source.0) => {}
             _ => continue,
         }
-        pairs.push([at; 2]);
-        pairs.extend((at + 1..requests.len()).find(|next| requests[*next].role == Role::Call).map(|next| [at, next]));
+        let next = |roles: &[Role]| (at + 1..requests.len()).find(|next| roles.contains(&requests[*next].role));
+        let read = next(&[Role::Call, Role::Read])
+            .filter(|next| (request.role, requests[*next].role) == (Role::Call, Role::Read));
+        pairs.extend([Some(at), next(&[Role::Call]), read].into_iter().flatten().map(|second| [at, second]));
     }
     pairs
+}
+
+/// Divides the `pairs` into the first pair of each kind, and the repetitions. Kinds differ in their routes or in their usual statuses.
+///
+/// The kinds take turns among the repetitions, and each begins with its last pair, which has the fullest state.
+fn by_novelty(requests: &[Callable], pairs: Vec<[usize; 2]>) -> [Vec<[usize; 2]>; 2] {
+    let kind = |[first, second]: [usize; 2]| {
+        let status =
+            |at: usize| Message::response(&requests[at].response.to_bytes(), b"").map(|it| it.status().to_owned());
+        (
+            requests[first].source == requests[second].source,
+            [first, second].map(|at| (&requests[at].name.0, status(at))),
+        )
+    };
+    let (mut seen, mut counts) = (BTreeSet::new(), BTreeMap::<_, usize>::new());
+    let (new, mut repeated): (Vec<_>, Vec<_>) = pairs.into_iter().partition(|pair| seen.insert(kind(*pair)));
+    repeated.reverse();
+    repeated.sort_by_cached_key(|pair| *counts.entry(kind(*pair)).and_modify(|count| *count += 1).or_default());
+    [new, repeated]
 }
 
 /// How many of the repetitions with these kinds and `results` come before the last one that gets the usual answer. The answer changes where its
@@ -121,8 +152,12 @@ struct Racer<'a, R> {
     /// The keys of the pairs that have a finding.
     found: BTreeSet<String>,
     pairs: Pairs,
+    /// How many pairs have not been raced yet, including the present one.
+    pending: usize,
     /// The pairs that were left out, with the reasons.
     left_out: BTreeSet<String>,
+    /// Says how many repetitions a limit has left out, if any.
+    limit: Option<String>,
     /// The handlers run on several threads, as in production.
     is_parallel: bool,
 }
@@ -207,7 +242,7 @@ impl<R: Runner> Racer<'_, R> {
             }
         };
         // A read may be a stream, or wait for something that the test does later.
-        if self.requests[first].role == Role::Read {
+        if pair.iter().any(|at| self.requests[*at].role == Role::Read) {
             self.leave_out(name, doubt);
         } else {
             self.doubt(format!("{name} was not raced: {doubt}"));
@@ -246,7 +281,7 @@ impl<R: Runner> Racer<'_, R> {
         let settings = self.settings(before.clone(), vec![vec![first], vec![second]]);
         let Some(settings) = self.prepare(name, settings, pair)? else { return Ok(false) };
         self.pairs.raced += 1;
-        let (budget, parts) = (self.driver.budget, SCENARIOS_PER_REQUEST * (self.requests.len() - first));
+        let (budget, parts) = (self.driver.budget, SCENARIOS_PER_PAIR * self.pending);
         let is_quick = Allowance::new(&self.survey.first, &settings, budget.is_default()).is_quick;
         let mut searched = self.search_scenario(name, &settings, is_quick, parts)?;
         // Without a server, the first caller may be done before the second begins. One delay then interrupts only the first.
@@ -307,26 +342,73 @@ impl<R: Runner> Racer<'_, R> {
     }
 
     fn race(&mut self, pair @ [first, second]: [usize; 2]) -> Result<(), Stop> {
-        let name = name_of(pair.iter().map(|request| self.requests[*request].name.0.as_str()));
+        let name = self.name(pair);
         if self.found.contains(&key_of(&name, pair.map(|at| &self.requests[at].source))) {
             return Ok(());
         }
-        let is_out_of_time = self.driver.runner.is_interrupted()
-            || !self.driver.budget.is_open_ended() && self.driver.baseline_time_left().is_zero();
         if self.is_accepted(&name, pair) {
             self.accept(&name);
         } else if first != second && dependence::uses_new_id(self.requests, pair) {
             self.leave_out(&name, USES_RESPONSE);
-        } else if is_out_of_time {
+        } else if self.is_out_of_time() {
             self.doubt(format!("some requests were not raced (see {})", self.driver.budget.limiting_option()));
-        } else if (self.requests[second].role == Role::Call || self.with_own_time(|it| it.repeat(first))?.0)
-            && self.with_own_time(|it| it.search(&name, Vec::new(), pair))?
-            && first == second
-            && let (_, Some(before)) = self.with_own_time(|it| it.repeat(first))?
-        {
-            self.with_own_time(|it| it.search(&name, vec![first; before], pair))?;
+        } else if first == second {
+            self.race_copies(&name, first)?;
+        } else {
+            self.with_own_time(|it| it.search(&name, Vec::new(), pair))?;
         }
         Ok(())
+    }
+
+    /// Races two copies of a request, and again at a boundary if there is one. A read races only if repeating it changes its answer.
+    fn race_copies(&mut self, name: &str, request: usize) -> Result<(), Stop> {
+        if (self.requests[request].role == Role::Call || self.with_own_time(|it| it.repeat(request))?.0)
+            && self.with_own_time(|it| it.search(name, Vec::new(), [request; 2]))?
+            && let (_, Some(before)) = self.with_own_time(|it| it.repeat(request))?
+        {
+            self.with_own_time(|it| it.search(name, vec![request; before], [request; 2]))?;
+        }
+        Ok(())
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        self.driver.runner.is_interrupted()
+            || !self.driver.budget.is_open_ended() && self.driver.baseline_time_left().is_zero()
+    }
+
+    /// Races each kind of pair, and then the repetitions as far as the time allows.
+    fn race_all(&mut self) -> Result<(), Stop> {
+        let [new, repeated] = by_novelty(self.requests, pairs(self.requests));
+        let all = new.len() + repeated.len();
+        for (at, pair) in new.into_iter().enumerate() {
+            self.pending = all - at;
+            self.race(pair)?;
+        }
+        let (began, is_default) = (self.driver.runner.elapsed(), self.driver.budget.is_default());
+        for (at, pair) in repeated.iter().enumerate() {
+            self.pending = repeated.len() - at;
+            let is_at_limit = is_default && self.driver.runner.elapsed().saturating_sub(began) >= REPETITIONS_TIME;
+            if is_at_limit || self.is_out_of_time() {
+                self.leave_repetitions(&repeated[at..], is_at_limit);
+                break;
+            }
+            self.race(*pair)?;
+        }
+        Ok(())
+    }
+
+    /// Says which repetitions were not raced, and which limit has ended the races.
+    fn leave_repetitions(&mut self, left: &[[usize; 2]], is_at_limit: bool) {
+        for pair in left {
+            self.leave_out(&self.name(*pair), "the time for repeating a pair of routes was over");
+        }
+        let limit = if is_at_limit { format!(" after {REPETITIONS_TIME:?}") } else { String::new() };
+        let (pairs, option) = (count(left.len() as u64, "repeated pair"), self.driver.budget.limiting_option());
+        self.limit = Some(format!("{pairs} not raced{limit} (see {option})"));
+    }
+
+    fn name(&self, pair: [usize; 2]) -> String {
+        name_of(pair.iter().map(|request| self.requests[*request].name.0.as_str()))
     }
 
     /// Accounts for the writing requests that belong to no pair.
@@ -345,7 +427,7 @@ impl<R: Runner> Racer<'_, R> {
                 continue;
             };
             let pair = name_of([name; 2].into_iter());
-            self.pairs.has_writes = true;
+            (self.pairs.has_writes, self.pairs.has_requests) = (true, true);
             if self.survey.accepted_races.iter().any(|pattern| is_match(pattern, &pair)) {
                 self.accept(&pair);
             } else {
@@ -362,19 +444,31 @@ pub(super) fn explore<R: Runner>(
 ) -> Result<(), Stop> {
     let found: BTreeSet<_> = survey.unaccepted_risks().filter_map(pair_key).collect();
     let has_writes = requests.iter().any(|it| matches!(it.role, Role::Call | Role::Unhandled));
-    let counts = Pairs { raced: found.len() as u64, has_writes, ..Pairs::default() };
+    let counts =
+        Pairs { raced: found.len() as u64, has_writes, has_requests: !requests.is_empty(), ..Pairs::default() };
     let has = |fact| survey.first.has(fact);
     let (has_tasks, has_app) = (has(Fact::MayConvert) && has(Fact::HasTasks), has(Fact::SharesApp));
     let needs_flavor = has_tasks || has(Fact::PausesTime) || survey.requested.has(Switch::AsWritten);
     let is_parallel = survey.works_on_several_threads() || has_app && !needs_flavor;
-    let mut racer = Racer { driver, survey, requests, found, pairs: counts, left_out: BTreeSet::new(), is_parallel };
+    let mut racer = Racer {
+        driver,
+        survey,
+        requests,
+        found,
+        pairs: counts,
+        pending: 1,
+        left_out: BTreeSet::new(),
+        limit: None,
+        is_parallel,
+    };
     racer.note_unraced();
-    let result = pairs(requests).into_iter().try_for_each(|pair| racer.race(pair));
-    let Racer { survey, pairs, left_out, is_parallel, .. } = racer;
+    let result = racer.race_all();
+    let Racer { survey, pairs, left_out, limit, is_parallel, .. } = racer;
     survey.pairs = Some(pairs);
     result?;
     let claims = &mut survey.races.claims;
     claims.push(format!("{} of requests raced", count(pairs.raced, "pair")));
+    claims.extend(limit);
     claims.extend((pairs.accepted > 0).then(|| format!("{} accepted", count(pairs.accepted, "pair"))));
     claims.extend((pairs.left_out > 0).then(|| format!("{} left out", count(pairs.left_out, "pair"))));
     let has_one_thread = !is_parallel && (has_tasks || has_app) && pairs.raced > 0;
@@ -388,10 +482,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_distinct_read_and_each_write_is_paired_with_itself_and_the_next_write() {
+    fn each_distinct_read_and_each_write_is_paired_with_itself_and_its_neighbours() {
         let request = |role| Callable { role, ..dependence::tests::exchange("/  ") };
         let requests = [Role::Call, Role::Read, Role::Read, Role::Unhandled, Role::Call, Role::Read].map(request);
-        assert_eq!(pairs(&requests), [[0, 0], [0, 4], [1, 1], [1, 4], [4, 4], [5, 5]]);
+        assert_eq!(pairs(&requests), [[0, 0], [0, 4], [0, 1], [1, 1], [1, 4], [4, 4], [4, 5], [5, 5]]);
+    }
+
+    #[test]
+    fn each_kind_of_pair_comes_before_any_repetition() {
+        let requests = ["/a 1 ", "/a 2 ", "/a 3 ", "/b 4 "].map(dependence::tests::exchange);
+        let [new, repeated] = by_novelty(&requests, pairs(&requests));
+        assert_eq!(new, [[0, 0], [0, 1], [2, 3], [3, 3]]);
+        assert_eq!(repeated, [[2, 2], [1, 2], [1, 1]]);
     }
 
     #[test]

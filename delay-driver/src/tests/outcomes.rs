@@ -225,6 +225,44 @@ fn numbers_may_be_swapped_but_not_repeated_or_lost() {
 }
 
 #[test]
+fn two_responses_must_not_hand_out_the_same_ids_in_lists() {
+    let lists = |[a, b, c, d]: [u8; 4]| format!("201 [{{id: {a}}}, {{id: {b}}}]|201 [{{id: {c}}}, {{id: {d}}}]");
+    let serial = ["201 [{id: 1}, {id: 2}]", &lists([1, 2, 3, 4])];
+    check(serial, &[&lists([1, 3, 2, 4])], &[&lists([1, 2, 1, 2]), &lists([1, 2, 2, 3])]);
+}
+
+#[test]
+fn an_internal_error_of_an_operation_is_no_refusal() {
+    let (rpc, graphql) = (r#"{"jsonrpc":"2.0","method":"add"}"#, r#"{"query":"mutation { add }"}"#);
+    for (request, error, is_finding) in [
+        (rpc, r#"{"error":{"code":-32603}}"#, true),
+        (rpc, r#"{"error":{"code":-32602}}"#, false),
+        (graphql, r#"{"errors":[{},{"extensions":{"code":"INTERNAL_SERVER_ERROR"}}]}"#, true),
+        (graphql, r#"{"errors":[{"extensions":{"code":"CONFLICT"}}]}"#, false),
+    ] {
+        let execution = race(|order, _| {
+            let second = if order.is_some() { "{}" } else { error };
+            ["{}", second].map(|body| exchange(Source::Request, &post(request), &format!("200 {body}"))).into()
+        });
+        assert_eq!(!execution.passes(), is_finding, "{error}");
+    }
+}
+
+#[test]
+fn equal_outgoing_calls_count_once_if_their_method_is_idempotent() {
+    for (method, second_body, is_finding) in
+        [("PUT", "a", false), ("DELETE", "a", false), ("PUT", "b", true), ("POST", "a", true)]
+    {
+        let execution = race(|order, _| {
+            let sent = |body| exchange(Source::Outgoing, &post(body).replace("POST", method), "200");
+            let responses = vec![exchange(Source::Request, POST, "201"); 2];
+            responses.into_iter().chain([sent("a")]).chain(order.is_none().then(|| sent(second_body))).collect()
+        });
+        assert_eq!(!execution.passes(), is_finding, "{method} {second_body}");
+    }
+}
+
+#[test]
 fn a_counter_of_requests_may_count_in_another_order_and_counts_refusals() {
     check(
         ["201\nleft:9|200\nleft:8 1", "201\nleft:9|201\nleft:8|200\nleft:7 2"],

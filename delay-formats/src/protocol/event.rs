@@ -118,6 +118,9 @@ pub struct Pairs {
     pub left_out: u64,
     /// Whether a writing request was sent.
     pub has_writes: bool,
+    /// Whether any request was seen.
+    #[serde(default)]
+    pub has_requests: bool,
 }
 
 /// Which test began.

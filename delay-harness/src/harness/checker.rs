@@ -95,6 +95,7 @@ impl Checker {
     /// What a failure with more delays than [`max_delays`](Self::max_delays) leads to. The default is [`Self::beyond_bound_auto`].
     ///
     /// With [`BeyondBound::Deny`], [`Report::failure`] holds such a failure unless the search finds one within the bound.
+    #[must_use]
     pub const fn beyond_bound(mut self, level: BeyondBound) -> Self {
         self.config.beyond_bound = Some(level);
         self

@@ -3,6 +3,7 @@
 use super::{buffers, descriptors::Descriptor};
 use crate::{
     devices::{fault_points::Before, incident::Call},
+    journal::record::Target,
     machine::errno::{answer, errno, fail},
     real::{
         descriptor::{self, is_open},
@@ -42,9 +43,15 @@ impl Name<'_> {
             narrate_file_change(self.sim.scheduler);
         }
         self.sim.crash_point(Before::FileCall);
-        self.sim.files.open_file(self.sim.scheduler, &mut self.sim.devices.fault_points, name, flags, || {
-            openat64::real(directory, path, flags, mode)
-        })
+        let open = |sim: &mut Sim| {
+            sim.files.open_file(sim.scheduler, &mut sim.devices.fault_points, name, flags, || {
+                openat64::real(directory, path, flags, mode)
+            })
+        };
+        if flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) == libc::O_RDONLY {
+            return open(self.sim);
+        }
+        self.sim.journaled(&Target::Contents(&resolve(name)), open)
     }
 
     /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as Wording::RENAME.
@@ -61,7 +68,13 @@ impl Name<'_> {
         let name = self.name;
         self.sim.before_file_change(|| resolve(name));
         match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
-            Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), wording, call),
+            Ok(()) => {
+                let names = [old, &[name]].concat();
+                let paths: Vec<PathBuf> = names.iter().map(|name| resolve(*name)).collect();
+                self.sim.journaled(&Target::Names(&paths), |sim| {
+                    sim.files.change_names(sim.scheduler, &names, wording, call)
+                })
+            }
             Err(errno) => fail(errno),
         }
     }
@@ -76,6 +89,15 @@ impl Name<'_> {
     /// The path of each name is null or a C string.
     unsafe fn remove(&mut self, call: impl FnOnce() -> i32) -> i32 {
         self.change_directory(Operation::Remove, Wording::REMOVAL, &[], call)
+    }
+
+    /// Makes this name a hard link to the file at `target`. The journal saves that file, which can now be changed by this name.
+    ///
+    /// # Safety
+    /// The path of each name is null or a C string.
+    unsafe fn link(&mut self, target: At, call: impl FnOnce() -> i32) -> i32 {
+        self.sim.journaled(&Target::Contents(&resolve(target)), |_| 0);
+        self.create(call)
     }
 
     /// Moves the file at `from` to this name.
@@ -193,7 +215,10 @@ impl Descriptor<'_> {
         let is_synchronous =
             self.sim.devices.outages.disk_latency().is_some() && (flags | descriptor::flags(fd)) & libc::O_DSYNC != 0;
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
-        Faults::of(self.sim).on_disk(kind, |sim| Descriptor { sim, fd }.record_write(offset, length, flags, call))
+        Faults::of(self.sim).on_disk(kind, |sim| {
+            let inode = if sim.files.journal.is_empty() { 0 } else { descriptor::status(fd).st_ino };
+            sim.journaled(&Target::Inode(inode), |sim| Descriptor { sim, fd }.record_write(offset, length, flags, call))
+        })
     }
 
     /// Makes the `call` of [`Self::write_file`], and tells the simulated disk what has changed.
@@ -235,6 +260,27 @@ impl Descriptor<'_> {
 }
 
 impl Sim {
+    /// Makes a `call` that opens the file at `path` as a stream of libc.
+    ///
+    /// # Safety
+    /// `mode` is a C string, and `call` returns null or a stream.
+    unsafe fn open_stream(
+        &mut self,
+        (function, path): (&str, &Path),
+        mode: *const c_char,
+        call: impl FnOnce() -> *mut libc::FILE,
+    ) -> *mut libc::FILE {
+        if !self.files.opens_stream(self.scheduler, function, mode) {
+            return call();
+        }
+        let stream = self.journaled(&Target::Contents(path), |_| call().expose_provenance());
+        let stream = std::ptr::with_exposed_provenance_mut::<libc::FILE>(stream);
+        if !stream.is_null() {
+            self.files.journal.stop_watching(descriptor::status(libc::fileno(stream)).st_ino);
+        }
+        stream
+    }
+
     fn truncate(&mut self, path: &Path, length: i64, call: impl FnOnce() -> i32) -> i32 {
         let verb = if length == 0 { "empties" } else { "changes the length of" };
         self.resize(
@@ -323,7 +369,7 @@ wrap_under_rule! {
     }
 
     fn [link](sim, target: *const c_char, path: *const c_char) -> i32 {
-        Name { sim, name: (AT_FDCWD, path) }.create(|| libc::link(target, path))
+        Name { sim, name: (AT_FDCWD, path) }.link((AT_FDCWD, target), || libc::link(target, path))
     }
 
     fn [symlinkat](sim, target: *const c_char, directory: i32, path: *const c_char) -> i32 {
@@ -397,12 +443,21 @@ wrap! {
 
     fn chmod(sim, path: *const c_char, mode: u32) -> i32 {
         sim.before_file_change(|| resolve((AT_FDCWD, path)));
-        libc::chmod(path, mode)
+        sim.journaled(&Target::Contents(&resolve((AT_FDCWD, path))), |_| libc::chmod(path, mode))
     }
 
     fn fchmod(sim, fd: i32, mode: u32) -> i32 {
         sim.before_file_change(|| descriptor_path(fd));
-        libc::fchmod(fd, mode)
+        sim.journaled(&Target::Contents(&descriptor_path(fd)), |_| libc::fchmod(fd, mode))
+    }
+
+    // These two are no steps. The journal has to see them, or the new time would look like a write of another process.
+    fn futimens(sim, fd: i32, times: *const libc::timespec) -> i32 {
+        sim.journaled(&Target::Contents(&descriptor_path(fd)), |_| futimens::real(fd, times))
+    }
+
+    fn utimensat(sim, directory: i32, path: *const c_char, times: *const libc::timespec, flags: i32) -> i32 {
+        sim.journaled(&Target::Contents(&resolve((directory, path))), |_| utimensat::real(directory, path, times, flags))
     }
 
     fn opendir(sim, path: *const c_char) -> *mut libc::DIR {
@@ -427,7 +482,7 @@ wrap! {
     }
 
     fn linkat(sim, base: i32, target: *const c_char, directory: i32, path: *const c_char, flags: i32) -> i32 {
-        Name { sim, name: (directory, path) }.create(|| libc::linkat(base, target, directory, path, flags))
+        Name { sim, name: (directory, path) }.link((base, target), || libc::linkat(base, target, directory, path, flags))
     }
 
     fn symlink(sim, target: *const c_char, path: *const c_char) -> i32 {
@@ -448,23 +503,19 @@ wrap! {
     }
 
     fn fopen(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        sim.files.opens_stream(sim.scheduler, "fopen", mode);
-        fopen::real(path, mode)
+        sim.open_stream(("fopen", &resolve((AT_FDCWD, path))), mode, || fopen::real(path, mode))
     }
 
     fn fopen64(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        sim.files.opens_stream(sim.scheduler, "fopen", mode);
-        fopen64::real(path, mode)
+        sim.open_stream(("fopen", &resolve((AT_FDCWD, path))), mode, || fopen64::real(path, mode))
     }
 
     fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
-        sim.files.opens_stream(sim.scheduler, "fdopen", mode);
-        fdopen::real(fd, mode)
+        sim.open_stream(("fdopen", &descriptor_path(fd)), mode, || fdopen::real(fd, mode))
     }
 
     fn freopen(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
-        sim.files.opens_stream(sim.scheduler, "freopen", mode);
-        freopen::real(path, mode, stream)
+        sim.open_stream(("freopen", &resolve((AT_FDCWD, path))), mode, || freopen::real(path, mode, stream))
     }
 
     fn aio_write(sim, request: *mut c_void) -> i32 {

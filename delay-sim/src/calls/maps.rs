@@ -19,6 +19,9 @@ impl Sim {
         let is_shared = flags & libc::MAP_SHARED != 0;
         // `mprotect` can make the map writable later, so only the mode of the file counts.
         let is_writable = || descriptor::flags(fd) & libc::O_ACCMODE == libc::O_RDWR;
+        if is_shared && !self.files.journal.is_empty() && is_writable() {
+            self.files.journal.stop_watching(descriptor::status(fd).st_ino);
+        }
         if !is_shared || regular_file(fd).is_none() || !self.scheduler.follows(Rule::PowerCuts) || !is_writable() {
             return address;
         }

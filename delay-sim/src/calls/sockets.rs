@@ -5,6 +5,7 @@ use super::{confined, descriptors::Descriptor};
 use crate::{
     access::Address,
     devices::incident::Call,
+    journal::record::Target,
     kernel::{Answer, Endpoint, Object, Socket},
     machine::errno::{answer, fail},
     real::{
@@ -203,7 +204,9 @@ wrap! {
     fn bind(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 {
         sim.before_socket_use();
         let Some(socket) = Descriptor { sim, fd }.addressed(to) else {
-            let result = bind::real(fd, to, size);
+            // The name of an abstract socket is no path, and binding it creates no file.
+            let file = address::read_unix(to, size).filter(|name| !name.starts_with('@')).map(|name| std::path::Path::new(".").join(name));
+            let result = sim.journaled(&Target::Names(file.as_slice()), |_| bind::real(fd, to, size));
             if result == 0 { sim.outside.binds_unix(sim.scheduler, fd); }
             return result;
         };

@@ -15,8 +15,9 @@ use crate::{
     access::{ACCESS_ENV, Access, CONFINED_ENV},
     calls::{confined, wrap},
     history::labels::Functions,
+    journal::{JOURNAL_ENV, record::Directories},
     machine::{frames, gates, heap, processors, snapshot},
-    real::driver,
+    real::{driver, files::JOURNAL_DIRECTORIES},
     scheduler::Scheduler,
     turns::Sim,
     wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
@@ -128,6 +129,9 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
             .map(|(schedule, limits)| Sim::start(Scheduler::new(schedule, limits, functions), access()));
     }
     let output = env::var_os(OUTPUT_ENV).unwrap_or_default();
+    if let Some(journal) = env::var_os(JOURNAL_ENV) {
+        JOURNAL_DIRECTORIES.get_or_init(|| Directories { journal: journal.into(), temporary: env::temp_dir() });
+    }
     let replies = driver::connect()?;
     // This stays open for the next execution.
     let requests = &*Box::leak(Box::new(File::from(io::stdin().as_fd().try_clone_to_owned()?)));

@@ -4,11 +4,16 @@ use super::{Sim, incident::Faults};
 use crate::{
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
-    machine::{errno::fail, frames},
+    journal::record::Target,
+    machine::{
+        errno::{errno, fail, set_errno},
+        frames,
+    },
     real::files::{Operation, Wording, descriptor_path, narrate_file, narrate_file_change, narrate_sync},
-    wire::{FILES, Fault, Kind, Site},
+    wire::{FILES, Fact, Fault, Kind, Site},
 };
 use std::{
+    cell::LazyCell,
     ops::Range,
     path::{Path, PathBuf},
 };
@@ -19,7 +24,11 @@ impl Sim {
         self.scheduler.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.scheduler.me().is_at_file_call = false;
-        narrate_file(self.scheduler, path);
+        let path = LazyCell::new(path);
+        narrate_file(self.scheduler, || (*path).clone());
+        if let Some(leftover) = self.files.journal.leftover_at(|| (*path).clone()) {
+            self.scheduler.facts.learn(Fact::UsesLeftover, &leftover.display().to_string().replace('\n', " "));
+        }
         self.touch(FILES, Use::Write);
     }
 
@@ -77,9 +86,25 @@ impl Sim {
     ) -> i32 {
         self.before_file_change(|| path.to_owned());
         match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
-            Ok(()) => self.files.change_contents(self.scheduler, path, bytes, wording, call),
+            Ok(()) => self.journaled(&Target::Contents(path), |sim| {
+                sim.files.change_contents(sim.scheduler, path, bytes, wording, call)
+            }),
             Err(errno) => fail(errno),
         }
+    }
+
+    /// Makes a `call` that may change the `target`, and records that change in the journal. A negative result stands for an error.
+    pub(crate) fn journaled<T: Default + PartialOrd>(
+        &mut self,
+        target: &Target<'_>,
+        call: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let (before, change) = (errno(), self.files.journal.begin(target));
+        set_errno(before);
+        let (result, errno) = (call(self), errno());
+        self.files.journal.end(change, result >= T::default());
+        set_errno(errno);
+        result
     }
 
     /// Syncs some `bytes` of an inode, or all of it. Nothing has to reach the real disk.

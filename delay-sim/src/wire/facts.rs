@@ -121,6 +121,8 @@ named! {
         /// It may have changed a file outside `TMPDIR`, or has bound a Unix socket, so two executions cannot run at once. Only
         /// [`Draw::Measure`](super::Draw::Measure) looks at every path.
         SharesFiles = "shares-files",
+        /// It has used this path, which an earlier execution of the run has changed and which could not be restored.
+        UsesLeftover = "uses-leftover",
         /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
         /// numbers of the files that the process has in use, separated by spaces.
         KeepsStart = "keeps-start",

@@ -58,6 +58,8 @@ pub(super) fn run_finished(summary: &Summary) -> Value {
         pending: _,
         pairs,
         needs_pairs: _,
+        needs_requests: _,
+        is_partition: _,
         denied,
         denied_open: _,
     } = summary;
@@ -80,7 +82,7 @@ pub(super) fn run_finished(summary: &Summary) -> Value {
             "raced": pairs.raced,
             "accepted": pairs.accepted,
             "left-out": pairs.left_out,
-            "inconclusive": summary.races_nothing(),
+            "inconclusive": summary.races_nothing() || summary.sees_no_requests(),
         });
     }
     event

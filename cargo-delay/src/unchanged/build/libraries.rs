@@ -7,7 +7,7 @@ use super::{
     optimise,
     patch::{self, At, Hook},
 };
-use crate::build::wrapper::{is_local, value};
+use crate::build::wrapper::{NO_LINTS, is_local, value};
 use delay_sim::wire::mix_bytes;
 use delay_testkit::__private::{CALLER_SOURCE, LAYER_SOURCE};
 use std::{
@@ -171,11 +171,13 @@ fn package() -> String {
 }
 
 impl Library {
-    /// The library that a call of the compiler is for. A package of the user's own is left as it is.
+    /// The library that a call of the compiler is for. A package whose own tests run is left as it is.
     pub(super) fn of(words: &[OsString]) -> Option<&'static Self> {
         let number = |part| env::var(format!("CARGO_PKG_VERSION_{part}")).ok()?.parse().ok();
         let (name, version) = (value(words, "--crate-name")?, (number("MAJOR")?, number("MINOR")?));
-        LIBRARIES.iter().find(|it| it.name == name && it.oldest <= version && !is_local(words))
+        LIBRARIES
+            .iter()
+            .find(|it| it.name == name && it.oldest <= version && env::var_os("CARGO_PRIMARY_PACKAGE").is_none())
     }
 
     fn all_hooks(&self) -> Vec<Hook> {
@@ -217,7 +219,8 @@ pub(super) fn with_copy(words: &[OsString], [original, copy]: &[PathBuf; 2]) -> 
     let replaced = |word: &OsString| {
         if Path::new(word) == original.join("lib.rs") { copy.join("lib.rs").into() } else { word.clone() }
     };
-    words.iter().map(replaced).collect()
+    // A library that cargo finds by its path has lints, which the hooks could trigger.
+    words.iter().map(replaced).chain(is_local(words).then(|| NO_LINTS.into())).collect()
 }
 
 #[cfg(test)]

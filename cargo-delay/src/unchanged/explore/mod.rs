@@ -5,6 +5,7 @@
 mod attach;
 mod attributes;
 mod budget;
+mod checkout;
 mod connection;
 mod constants;
 mod excused;

@@ -1,6 +1,7 @@
 //! Has the test binary run one schedule after another.
 
 use super::{
+    checkout::Checkout,
     connection::{self, Process},
     constants::Constants,
     fast_build::{Comparison, FastBuild},
@@ -126,14 +127,14 @@ impl<'a> Server<'a> {
         let fast = FastBuild::find(&job.binary);
         let for_incidents = serving(job, fast.as_ref().map_or(&job.binary, |fast| &fast.binary), &gateway);
         Ok(Self {
-            ordinary: Process::start(&mut serving(job, &job.binary, &gateway), temporary)?,
+            ordinary: Process::start(&mut serving(job, &job.binary, &gateway), temporary, Checkout::of(job))?,
             fast,
             fast_executions: 0,
             copied_starts: 0,
             has_start_differed: false,
             difference: None,
             scratch: scratch.to_owned(),
-            lookahead: Some(Lookahead::new(for_incidents, scratch)),
+            lookahead: Some(Lookahead::new(for_incidents, scratch, Checkout::of(job))),
             job,
             names: LazyNames::default(),
             gateway,
@@ -144,6 +145,12 @@ impl<'a> Server<'a> {
             request: None,
             terms: None,
         })
+    }
+
+    /// Lets the next complete run of the default schedule leave its changes in the user's checkout.
+    pub(super) fn keep_next_run(&mut self) {
+        // A postponed test has left its changes in its first turn.
+        self.ordinary.connection.checkout.keeps_next_run = self.job.turn.is_none_or(|turn| turn.spent.is_zero());
     }
 
     pub(super) fn has_fast_build(&self) -> bool {
@@ -160,7 +167,11 @@ impl<'a> Server<'a> {
             (None, Some(process)) => process.ask(schedule, limits, &self.job.runner)?,
             (None, process) => {
                 let mut command = serving(self.job, &fast.binary, &self.gateway);
-                let started = Process::start(&mut command, connection::temporary_directory(&self.scratch)?)?;
+                let started = Process::start(
+                    &mut command,
+                    connection::temporary_directory(&self.scratch)?,
+                    Checkout::of(self.job),
+                )?;
                 process.insert(started).ask(schedule, limits, &self.job.runner)?
             }
         };
@@ -176,7 +187,8 @@ impl<'a> Server<'a> {
         if comparison != Some(Comparison::Same) {
             (self.fast, self.difference) = (None, comparison);
             let command = serving(self.job, &self.job.binary, &self.gateway);
-            self.lookahead = self.lookahead.take().map(|_| Lookahead::new(command, &self.scratch));
+            self.lookahead =
+                self.lookahead.take().map(|_| Lookahead::new(command, &self.scratch, Checkout::of(self.job)));
         }
         Ok(ordinary)
     }

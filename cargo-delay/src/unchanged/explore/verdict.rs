@@ -46,6 +46,7 @@ impl Session<'_> {
         if self.job.turn.is_some_and(|turn| turn.has_passed && turn.share() <= turn.spent) {
             return Ok(self.inconclusive(NO_TIME));
         }
+        self.driver.runner.keep_next_run();
         let settings =
             Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {

@@ -95,12 +95,12 @@ fn faults_that_apply_nowhere_are_named() {
 
 #[test]
 fn the_count_of_faults_is_what_the_program_has_seen() {
-    // The program writes to this file, so none of its executions may run ahead on the second core.
-    SERVICE.write("losses", "");
+    // The program writes to this file, which lies outside its checkout so that every schedule's entry stays. So none of its executions may run ahead on the second core.
+    SERVICE.write("../losses", "");
     let mut command = SERVICE.command(&["test", "counts_its_losses", "--samples", "20", "--jobs", "2", "-v"]);
-    command.env("LOSSES", SERVICE.path("losses"));
+    command.env("LOSSES", SERVICE.path("../losses"));
     let outcome = SERVICE.outcome(command);
-    let mut losses: Vec<u32> = SERVICE.read("losses").chars().filter_map(|it| it.to_digit(10)).collect();
+    let mut losses: Vec<u32> = SERVICE.read("../losses").chars().filter_map(|it| it.to_digit(10)).collect();
     assert_eq!(losses.iter().max(), Some(&2));
     // After the default schedule, the measurement and the incidents, the first deviation runs twice to check determinism.
     losses.remove(23);

@@ -186,7 +186,7 @@ fn the_outcomes_within_a_bound_are_those_of_brute_force() {
             format!("|held, weak| {{ let mut seen = vec![]; {code} seen }}")
         };
         let bodies = program(seed).into_iter().map(body).collect::<Vec<_>>().join(",\n");
-        writeln!(library, "#[test] fn p{seed}() {{ run(\"p{seed}\", [{bodies}]) }}").unwrap();
+        writeln!(library, "#[test] fn p{seed}() {{ run(\"../outcomes-{seed}\", [{bodies}]) }}").unwrap();
     }
     let project = Project::without_delay("bounded", &library, "");
     for (delays, samples, claim) in [(1, "60", "complete up to 1 delay ("), (2, "600", "complete up to 2 delays (")] {
@@ -200,12 +200,13 @@ fn the_outcomes_within_a_bound_are_those_of_brute_force() {
             let (_, rest) = result.and_then(|it| it.split_once(claim)).unwrap_or_else(|| panic!("p{seed}: {told}"));
             let (schedules, _) = rest.split_once(' ').unwrap();
             writeln!(settings, "[[overrides]]\nfilter = 'test(=p{seed})'\nsamples = {schedules}").unwrap();
-            fs::remove_file(project.path(&format!("p{seed}"))).unwrap();
+            fs::remove_file(project.path(&format!("../outcomes-{seed}"))).unwrap();
         }
         project.write(".config/delay.toml", &settings);
         project.delay(&words).ends_with(0);
         for seed in 0..PROGRAMS {
-            let outcomes: BTreeSet<String> = project.read(&format!("p{seed}")).lines().map(str::to_owned).collect();
+            let outcomes: BTreeSet<String> =
+                project.read(&format!("../outcomes-{seed}")).lines().map(str::to_owned).collect();
             assert_eq!(outcomes, brute_force(program(seed), delays), "p{seed} with {delays} delays");
         }
     }

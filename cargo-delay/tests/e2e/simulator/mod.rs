@@ -24,4 +24,5 @@ mod sometimes;
 mod strict;
 mod timing;
 mod tokio_programs;
+mod user_files;
 mod verdicts;

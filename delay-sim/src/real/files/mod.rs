@@ -17,6 +17,7 @@ use crate::{
         disk::{Call, Cell, Disk, Edit, Inode, Value},
         fault_points::FaultPoints,
     },
+    journal::record::{Directories, Recorder},
     kernel::timeline::BYTES_KEPT,
     machine::{
         errno::{errno, fail, set_errno},
@@ -39,7 +40,11 @@ use std::{
     ops::Range,
     os::unix::{ffi::OsStrExt as _, fs::MetadataExt as _},
     path::{Path, PathBuf},
+    sync::OnceLock,
 };
+
+/// Set before `main`, unless the test runs under a debugger.
+pub(crate) static JOURNAL_DIRECTORIES: OnceLock<Directories> = OnceLock::new();
 
 /// All bytes of a file.
 const WHOLE: Range<u64> = 0..u64::MAX;
@@ -64,6 +69,8 @@ impl Wording<'_> {
 /// The real files of an execution, and what a crash would do to them.
 pub(crate) struct Files {
     pub(crate) disk: Disk,
+    /// Records the changes to the user's files, so that cargo-delay can undo them.
+    pub(crate) journal: Recorder,
     pub(crate) locks: Locks,
     /// By descriptor: the host of a file, or of a socket of the real kernel. A crash of that host closes the descriptor.
     pub(crate) owners: BTreeMap<i32, usize>,
@@ -177,7 +184,8 @@ impl Files {
     pub(crate) fn new(settings: &Settings) -> Self {
         let (locks, owners, inodes, mappings, obstacles, full, deferred_crash) = Default::default();
         let disk = Disk::new(settings.follows(Rule::StrictDisk));
-        Self { disk, locks, owners, inodes, mappings, obstacles, full, deferred_crash }
+        let journal = Recorder::new(JOURNAL_DIRECTORIES.get().cloned());
+        Self { disk, journal, locks, owners, inodes, mappings, obstacles, full, deferred_crash }
     }
 
     /// A real node would have its own limit on descriptors.
@@ -366,15 +374,22 @@ impl Files {
         fd
     }
 
-    /// libc writes to a stream without passing through these wrappers.
+    /// libc writes to a stream without passing through these wrappers. Returns whether the stream is for writing.
     ///
     /// # Safety
     /// `mode` is a C string.
-    pub(crate) unsafe fn opens_stream(&mut self, scheduler: &mut Scheduler, function: &str, mode: *const c_char) {
-        if CStr::from_ptr(mode).to_bytes().iter().any(|letter| b"wa+".contains(letter)) {
+    pub(crate) unsafe fn opens_stream(
+        &mut self,
+        scheduler: &mut Scheduler,
+        function: &str,
+        mode: *const c_char,
+    ) -> bool {
+        let is_written = CStr::from_ptr(mode).to_bytes().iter().any(|letter| b"wa+".contains(letter));
+        if is_written {
             scheduler.facts.learn(Fact::SharesFiles, "");
             self.is_not_modelled(scheduler, &format!("`{function}` for writing"));
         }
+        is_written
     }
 
     /// Notes that a new real socket closes when the running node crashes.
