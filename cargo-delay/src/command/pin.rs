@@ -223,7 +223,7 @@ fn delete(path: &Path, why: &str) -> Result<(), Error> {
     say("Deleted", GOOD, &format!("{}: {why}", shown(path)))
 }
 
-/// The pin of a fixed bug keeps its failing events, so a pin that was saved as a failure may have passed in the meantime.
+/// Describes how a pin has changed. A pin stays a failing trace after its bug is fixed, so a new failure may mean that the bug is back.
 fn change(then: &Trace, now: &Trace, expects_failure: bool) -> &'static str {
     match (&then.verdict, &now.verdict) {
         (Verdict::Fail, Verdict::Pass) => "it passes now",

@@ -78,7 +78,7 @@ pub(crate) struct Plan<'a> {
     pub(crate) provisional: Option<&'a Provisional>,
 }
 
-/// How far the build is that replaces a provisional one.
+/// The progress of the optimised build, as the tests of the provisional build need to know it.
 #[derive(Debug, Default)]
 pub(crate) struct Provisional {
     /// The optimised build has started, so further tests leave it half of their cores.

@@ -103,9 +103,10 @@ fn pairs(requests: &[Callable]) -> Vec<[usize; 2]> {
     pairs
 }
 
-/// Divides the `pairs` into the first pair of each kind, and the repetitions. Kinds differ in their routes or in their usual statuses.
+/// Returns the first pair of each kind, and then all other pairs in the order in which they are raced.
 ///
-/// The kinds take turns among the repetitions, and each begins with its last pair, which has the fullest state.
+/// Two pairs are of one kind if they have the same routes, and got the same HTTP statuses in the default schedule. Among the other
+/// pairs the kinds take turns. Later pairs come first there, because a limit such as a quota is reached late in a test.
 fn by_novelty(requests: &[Callable], pairs: Vec<[usize; 2]>) -> [Vec<[usize; 2]>; 2] {
     let kind = |[first, second]: [usize; 2]| {
         let status =
@@ -156,7 +157,7 @@ struct Racer<'a, R> {
     pending: usize,
     /// The pairs that were left out, with the reasons.
     left_out: BTreeSet<String>,
-    /// Says how many repetitions a limit has left out, if any.
+    /// The part of the result that says how many repetitions a limit has left out, if any.
     limit: Option<String>,
     /// The handlers run on several threads, as in production.
     is_parallel: bool,
@@ -404,7 +405,7 @@ impl<R: Runner> Racer<'_, R> {
         }
         let limit = if is_at_limit { format!(" after {REPETITIONS_TIME:?}") } else { String::new() };
         let (pairs, option) = (count(left.len() as u64, "repeated pair"), self.driver.budget.limiting_option());
-        self.limit = Some(format!("{pairs} not raced{limit} (see {option})"));
+        self.limit = Some(format!(" ({pairs} left{limit}; see {option})"));
     }
 
     fn name(&self, pair: [usize; 2]) -> String {
@@ -467,8 +468,7 @@ pub(super) fn explore<R: Runner>(
     survey.pairs = Some(pairs);
     result?;
     let claims = &mut survey.races.claims;
-    claims.push(format!("{} of requests raced", count(pairs.raced, "pair")));
-    claims.extend(limit);
+    claims.push(format!("{} of requests raced{}", count(pairs.raced, "pair"), limit.unwrap_or_default()));
     claims.extend((pairs.accepted > 0).then(|| format!("{} accepted", count(pairs.accepted, "pair"))));
     claims.extend((pairs.left_out > 0).then(|| format!("{} left out", count(pairs.left_out, "pair"))));
     let has_one_thread = !is_parallel && (has_tasks || has_app) && pairs.raced > 0;

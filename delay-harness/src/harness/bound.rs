@@ -60,7 +60,7 @@ impl Bound {
     }
 
     /// Whether the verdict counts deviations instead of delays.
-    pub(super) fn counts_deviations(self) -> bool {
+    fn counts_deviations(self) -> bool {
         self.max_delays.is_some() && matches!(self.level, None | Some(BeyondBound::Deny))
     }
 

@@ -126,7 +126,9 @@ pub fn undo(journal: &Path, is_undone: impl Fn(&Path) -> bool) -> Vec<Leftover> 
         let state = if result.is_ok() { history.original } else { now };
         let needs_mode = has_mode(state) && State::of(&path).mode != state.mode;
         if let Err(error) = result.and(if needs_mode { set_mode(&path, state.mode) } else { Ok(()) }) {
-            leftovers.push(Leftover { path, reason: error.to_string(), is_shared_file: false });
+            let is_occupied = error.kind() == io::ErrorKind::DirectoryNotEmpty;
+            let reason = if is_occupied { "it has files of another process".to_owned() } else { error.to_string() };
+            leftovers.push(Leftover { path, reason, is_shared_file: false });
         }
     }
     // A journal that stays would be undone again, which changes nothing.

@@ -36,7 +36,7 @@ pub(super) struct Connection {
     pub(super) checkout: Checkout,
 }
 
-/// Undoes a schedule that has got no answer, and the changes that led to a kept start.
+/// Undoes the changes that are still in the journal: those of a schedule whose process has died, or those of a [`Start`].
 impl Drop for Connection {
     fn drop(&mut self) {
         self.journal.undo(|_| true);
@@ -134,7 +134,7 @@ impl Connection {
             }
         }
         if let Some(execution) = &mut execution {
-            // The forks of a kept start need the files of that start, so their changes are undone when the start is given up.
+            // While a started cluster is kept, later incidents need its files. So nothing is undone until that start is given up.
             if self.start.is_none() {
                 self.checkout.settle(&self.journal, schedule, execution);
             }

@@ -22,7 +22,7 @@ use delay_formats::{
     report::Row,
     symptom,
 };
-use delay_sim::wire::{Fact, Injection, Schedule};
+use delay_sim::wire::{Fact, Injection, Schedule, Settings};
 use std::{collections::BTreeSet, io, path::Path};
 
 /// With the test's result and the heading, a report of this many rows fits a screen of 50. A timeline comes on top of that.
@@ -52,14 +52,19 @@ impl Session<'_> {
         failure: &Execution,
         origin: &str,
     ) -> io::Result<Ended> {
-        let mut next = match confirm(&mut self.driver, schedule, failure, origin)? {
-            Ok(finding) => Some(finding),
-            Err(why) => return self.unconfirmed(&why),
-        };
+        match confirm(&mut self.driver, schedule, failure, origin)? {
+            Ok(finding) => self.fail_with(finding, &schedule.settings),
+            Err(why) => self.unconfirmed(&why),
+        }
+    }
+
+    /// Ends the test with a confirmed finding. `--all-findings` first searches for further failures with these `settings`.
+    pub(super) fn fail_with(&mut self, finding: Finding, settings: &Settings) -> io::Result<Ended> {
+        let mut next = Some(finding);
         while let Some(finding) = next
             && self.add_failure(&finding)?
         {
-            next = self.driver.find_new_failure(&schedule.settings)?;
+            next = self.driver.find_new_failure(settings)?;
         }
         Ok(self.failed())
     }

@@ -194,7 +194,7 @@ impl Session<'_> {
         Ok(Some(others))
     }
 
-    /// Reports the pins as failing that have recorded the failure which a search has `found`. Returns whether there are any.
+    /// Compares a failure that a search has `found` with each pin, and reports the matching pins as failing. Returns whether any match.
     ///
     /// A failure that needs a kind of risk which the pin did not need is another failure, even if it has the pin's message.
     pub(super) fn blame_pins(&self, found: &Finding) -> io::Result<bool> {

@@ -10,6 +10,7 @@ use super::{
 use delay_driver::{
     driver::{Driver, Runner as _},
     execution::{Execution, Failure, Outcome},
+    minimise::confirm,
     outside::refusal,
     search::find_execution,
     strategies::Sampler,
@@ -43,6 +44,10 @@ fn describe(plain: &Plain, first: &Execution, patience: Duration) -> String {
     }
 }
 
+fn is_stuck(execution: &Execution) -> bool {
+    matches!(execution.failure(), Some(Failure::Deadlock | Failure::Endless))
+}
+
 impl Session<'_> {
     /// A body that is stuck shows that in far fewer steps than a first schedule may take, and so within the time.
     fn stuck_sooner(&mut self, default: &Schedule, first: &Execution) -> io::Result<Option<Rc<Execution>>> {
@@ -65,7 +70,7 @@ impl Session<'_> {
 
     /// How long a plain run may take, after the default schedule has ended as `first`. A small budget does not shorten that.
     fn patience(&self, first: &Execution) -> Duration {
-        let is_stuck = matches!(first.failure(), Some(Failure::Deadlock | Failure::Endless));
+        let is_stuck = is_stuck(first);
         // A server or a child process may only have been slow.
         if is_stuck && !first.has(Fact::OutsideWork) {
             return HANGS_AFTER;
@@ -133,6 +138,9 @@ impl Session<'_> {
         if let Some(ended) = self.refused() {
             return Ok(ended);
         }
+        // The changes of the plain run are not undone, and could make a later schedule fail in another way.
+        let is_quick = is_finding && !is_stuck(first);
+        let confirmed = if is_quick { confirm(&mut self.driver, default, first, "")?.ok() } else { None };
         let patience = self.patience(first);
         let plain = self.run_plainly(patience, !is_finding)?;
         // The default schedule may only have lacked the time to get to the same failure.
@@ -144,8 +152,7 @@ impl Session<'_> {
         if matches!(plain, Plain::Refused(_)) {
             return Ok(self.inconclusive(&format!("not explored: {plainly}")));
         }
-        let is_stuck = matches!(first.failure(), Some(Failure::Deadlock | Failure::Endless));
-        let hangs_too = plain == Plain::GoesOn && !self.driver.runner.is_interrupted() && is_stuck;
+        let hangs_too = plain == Plain::GoesOn && !self.driver.runner.is_interrupted() && is_stuck(first);
         let fails_too = plain == Plain::Fails || hangs_too;
         if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
             // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
@@ -156,28 +163,35 @@ impl Session<'_> {
         }
         let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
             _ if is_finding && fails_too => {
-                return self.minimise_and_fail(
-                    default,
-                    first,
-                    &format!("no schedule that was tried passes, and {plainly}"),
-                );
+                let origin = format!("no schedule that was tried passes, and {plainly}");
+                let Some(mut finding) = confirmed else { return self.minimise_and_fail(default, first, &origin) };
+                finding.origin.insert_str(0, &origin);
+                return self.fail_with(finding, &default.settings);
             }
             (Outcome::Unknown(why), _) => why.clone(),
             (_, Some(address)) => format!("it needs {address}, which is not part of the test"),
             (_, None) => format!("no simulated schedule passes ({})", self.title(default)?),
         };
-        let statement = format!("not explored: {why}; {plainly}");
-        // The simulator has ended the first run before it could tidy up.
-        let again = if plain == Plain::Fails && longer.is_none() {
-            Some(self.driver.run_to_end(default)?)
-        } else {
-            longer.clone()
-        };
+        self.conclude_triage(default, first, longer.clone(), &plain, &format!("not explored: {why}; {plainly}"))
+    }
+
+    /// The result of a test that has no finding, although its `first` execution has not passed. `longer` is a repetition with more time.
+    fn conclude_triage(
+        &mut self,
+        default: &Schedule,
+        first: &Execution,
+        longer: Option<Rc<Execution>>,
+        plain: &Plain,
+        statement: &str,
+    ) -> io::Result<Ended> {
+        // The plain run, or a child process of the first execution, may have left files.
+        let again =
+            if *plain == Plain::Fails && longer.is_none() { Some(self.driver.run_to_end(default)?) } else { longer };
         if again.is_some_and(|again| again.failure().is_some() && again.outcome != first.outcome) {
             return Ok(self.inconclusive(&format!("{statement}, perhaps due to files left by the first run")));
         }
-        if plain == Plain::Fails {
-            return Ok(Ended::new(self.failure_verdict(), &statement));
+        if *plain == Plain::Fails {
+            return Ok(Ended::new(self.failure_verdict(), statement));
         }
         Ok(self.inconclusive(&format!(
             "{statement}\n  `skip` in the settings file leaves such a test to `cargo test` (see \"The tests you have\" in the guide)"

@@ -37,6 +37,7 @@ fn a_run_leaves_the_files_of_a_plain_run() {
             fs::write(&path, fs::read_to_string(&path).unwrap_or_default() + ".").unwrap();
         }
     };
+    ["plain", "explored"].into_iter().for_each(append);
     let is_over = AtomicBool::new(false);
     let outcome = thread::scope(|scope| {
         // Another writer works in both trees meanwhile.
@@ -50,11 +51,16 @@ fn a_run_leaves_the_files_of_a_plain_run() {
         is_over.store(true, SeqCst);
         outcome
     });
-    outcome.ends_with(100).says(&["8 tests run: 2 passed, 6 failed"]).does_not_say("could not be undone");
+    outcome.ends_with(100).says(&["2 passed, 6 failed"]).does_not_say("could not be undone");
     project.cargo_test(&[("TREE", "plain")], &["--lib"]).ends_with(0);
     assert_eq!(listing(&project, "explored"), listing(&project, "plain"));
 
     let trace = Project::trace("user-files", "user_files__s0");
     run(&["replay", trace.to_str().unwrap()]).says(&["an update is lost"]);
     assert_eq!(listing(&project, "explored"), listing(&project, "plain"));
+
+    run(&["test", "always_fails", "--run-ignored=only"])
+        .ends_with(100)
+        .says(&["the real failure"])
+        .does_not_say("NotFound");
 }

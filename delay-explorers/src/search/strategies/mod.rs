@@ -118,7 +118,7 @@ pub struct Facts {
     pub shard: Shard,
     /// The test has `max_delays`, and samples may spend more.
     pub may_exceed_bound: bool,
-    /// A stall counts once against `max_delays`, although it costs a delay for each of the program's timers that fires meanwhile.
+    /// The program has timers that can fire while a task stalls. Each of those adds a delay to the stall.
     pub has_long_stalls: bool,
 }
 

@@ -22,7 +22,7 @@ pub(super) struct Stalls<'b> {
     covered: IdSet<u64>,
 }
 
-/// A task stands still, instead of making this step of the default schedule.
+/// One stall: the `task` stands still where it would make the default schedule's step with the number `step`.
 #[derive(Clone, Copy)]
 struct Stall {
     step: u32,

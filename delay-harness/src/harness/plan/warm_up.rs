@@ -121,7 +121,7 @@ impl Session<'_, '_> {
             has_horizon: self.program.options.clocks.horizon.is_some(),
             shard: settings.shard,
             may_exceed_bound: self.bound().may_be_exceeded() && self.risks.minimised < MINIMISED_MAX,
-            has_long_stalls: self.bound().counts_deviations() && first.lets_time_pass,
+            has_long_stalls: first.lets_time_pass,
         }
     }
 

@@ -40,6 +40,7 @@ fn read_with(
     let mut reader = Reader {
         moments: Moments::new(driven.live),
         last_steps: IdMap::default(),
+        last_faults: IdMap::default(),
         open: Vec::new(),
         all: Vec::new(),
         late,
@@ -71,6 +72,8 @@ struct Reader {
     moments: Moments,
     /// The last step of each mover.
     last_steps: IdMap<Process, Moment>,
+    /// The number of the last step in which a message of each task has suffered a fault.
+    last_faults: IdMap<Process, usize>,
     open: Vec<OpenPause>,
     all: Vec<Intervention>,
     /// The inputs that get a pause of their own when they are passed over.
@@ -91,6 +94,9 @@ impl Reader {
         // A fault replaces the task's first choice, so none of the task's inputs may be waiting then.
         let is_taken = |input: InputId| is_fault || input == input_id(chosen);
         self.open.retain(|pause| pause.mover != mover || !pause.input.is_none_or(is_taken));
+        if is_fault {
+            self.last_faults.insert(mover, step as usize);
+        }
         let is_exceptional = is_choosing || mover.is_environment();
         let mut is_replaced = false;
         for (delays, other) in passed.iter().enumerate() {
@@ -143,8 +149,10 @@ impl Reader {
         }
         self.open.push(OpenPause { mover, input, index: self.all.len() });
         let named = input.map(|_| message.map_or(Input::Op(op), |message| Input::Message(self.moments.name(message))));
+        // A late message waits from its sending on, unless a fault of the task's messages has happened since.
+        let index = |moment| self.moments.find(moment, Matching::ByText);
         let after = match named {
-            Some(Input::Message((sent, _))) => sent,
+            Some(Input::Message((sent, _))) if index(sent) > self.last_faults.get(&mover).copied() => sent,
             _ => self.last_step(mover),
         };
         let effect = Effect::Pause(Pause { input: named, due, ..Pause::default() });

@@ -16,7 +16,7 @@ const OVERHANGS: [u32; 3] = [8, 16, 64];
 /// The steps that follow the last condition.
 const AFTERMATH: u32 = 24;
 
-/// Further steps in which the program can react to a fault at the end of the window. These are never doubled.
+/// Is added to the aftermath of every incident, so that the program has time to react to the incident's last fault.
 const REACTION_STEPS: u32 = 48;
 
 /// With one chance in so many, these numbers of steps are doubled, again and again.
