@@ -85,7 +85,6 @@ fn run(seed: u64) {
 
 /// A second run would fail in another way.
 #[test]
-#[ignore]
 fn always_fails() {
     fs::remove_file("explored/0/foreign").unwrap();
     panic!("the real failure");

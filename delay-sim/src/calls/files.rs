@@ -9,7 +9,7 @@ use crate::{
         descriptor::{self, is_open},
         files::{At, Operation, Wording, descriptor_path, narrate_file_change, narrate_sync, resolve},
     },
-    turns::{Sim, incident::Faults},
+    turns::{Sim, files::journaled, incident::Faults},
     wire::Rule,
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
@@ -51,7 +51,7 @@ impl Name<'_> {
         if flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) == libc::O_RDONLY {
             return open(self.sim);
         }
-        self.sim.journaled(&Target::Contents(&resolve(name)), open)
+        journaled(self.sim, &Target::Contents(&resolve(name)), open)
     }
 
     /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as Wording::RENAME.
@@ -71,7 +71,7 @@ impl Name<'_> {
             Ok(()) => {
                 let names = [old, &[name]].concat();
                 let paths: Vec<PathBuf> = names.iter().map(|name| resolve(*name)).collect();
-                self.sim.journaled(&Target::Names(&paths), |sim| {
+                journaled(self.sim, &Target::Names(&paths), |sim| {
                     sim.files.change_names(sim.scheduler, &names, wording, call)
                 })
             }
@@ -96,7 +96,7 @@ impl Name<'_> {
     /// # Safety
     /// The path of each name is null or a C string.
     unsafe fn link(&mut self, target: At, call: impl FnOnce() -> i32) -> i32 {
-        self.sim.journaled(&Target::Contents(&resolve(target)), |_| 0);
+        journaled(self.sim, &Target::Contents(&resolve(target)), |_| 0);
         self.create(call)
     }
 
@@ -217,7 +217,9 @@ impl Descriptor<'_> {
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
         Faults::of(self.sim).on_disk(kind, |sim| {
             let inode = if sim.files.journal.is_empty() { 0 } else { descriptor::status(fd).st_ino };
-            sim.journaled(&Target::Inode(inode), |sim| Descriptor { sim, fd }.record_write(offset, length, flags, call))
+            journaled(sim, &Target::Inode(inode), |sim| {
+                Descriptor { sim, fd }.record_write(offset, length, flags, call)
+            })
         })
     }
 
@@ -259,28 +261,28 @@ impl Descriptor<'_> {
     }
 }
 
-impl Sim {
-    /// Makes a `call` that opens the file at `path` as a stream of libc.
-    ///
-    /// # Safety
-    /// `mode` is a C string, and `call` returns null or a stream.
-    unsafe fn open_stream(
-        &mut self,
-        (function, path): (&str, &Path),
-        mode: *const c_char,
-        call: impl FnOnce() -> *mut libc::FILE,
-    ) -> *mut libc::FILE {
-        if !self.files.opens_stream(self.scheduler, function, mode) {
-            return call();
-        }
-        let stream = self.journaled(&Target::Contents(path), |_| call().expose_provenance());
-        let stream = std::ptr::with_exposed_provenance_mut::<libc::FILE>(stream);
-        if !stream.is_null() {
-            self.files.journal.stop_watching(descriptor::status(libc::fileno(stream)).st_ino);
-        }
-        stream
+/// Makes a `call` that opens the file at `path` as a stream of libc.
+///
+/// # Safety
+/// `mode` is a C string, and `call` returns null or a stream.
+unsafe fn open_stream(
+    sim: &mut Sim,
+    (function, path): (&str, &Path),
+    mode: *const c_char,
+    call: impl FnOnce() -> *mut libc::FILE,
+) -> *mut libc::FILE {
+    if !sim.files.opens_stream(sim.scheduler, function, mode) {
+        return call();
     }
+    let stream = journaled(sim, &Target::Contents(path), |_| call().expose_provenance());
+    let stream = std::ptr::with_exposed_provenance_mut::<libc::FILE>(stream);
+    if !stream.is_null() {
+        sim.files.journal.stop_watching(descriptor::status(libc::fileno(stream)).st_ino);
+    }
+    stream
+}
 
+impl Sim {
     fn truncate(&mut self, path: &Path, length: i64, call: impl FnOnce() -> i32) -> i32 {
         let verb = if length == 0 { "empties" } else { "changes the length of" };
         self.resize(
@@ -443,21 +445,21 @@ wrap! {
 
     fn chmod(sim, path: *const c_char, mode: u32) -> i32 {
         sim.before_file_change(|| resolve((AT_FDCWD, path)));
-        sim.journaled(&Target::Contents(&resolve((AT_FDCWD, path))), |_| libc::chmod(path, mode))
+        journaled(sim, &Target::Contents(&resolve((AT_FDCWD, path))), |_| libc::chmod(path, mode))
     }
 
     fn fchmod(sim, fd: i32, mode: u32) -> i32 {
         sim.before_file_change(|| descriptor_path(fd));
-        sim.journaled(&Target::Contents(&descriptor_path(fd)), |_| libc::fchmod(fd, mode))
+        journaled(sim, &Target::Contents(&descriptor_path(fd)), |_| libc::fchmod(fd, mode))
     }
 
     // These two are no steps. The journal has to see them, or the new time would look like a write of another process.
     fn futimens(sim, fd: i32, times: *const libc::timespec) -> i32 {
-        sim.journaled(&Target::Contents(&descriptor_path(fd)), |_| futimens::real(fd, times))
+        journaled(sim, &Target::Contents(&descriptor_path(fd)), |_| futimens::real(fd, times))
     }
 
     fn utimensat(sim, directory: i32, path: *const c_char, times: *const libc::timespec, flags: i32) -> i32 {
-        sim.journaled(&Target::Contents(&resolve((directory, path))), |_| utimensat::real(directory, path, times, flags))
+        journaled(sim, &Target::Contents(&resolve((directory, path))), |_| utimensat::real(directory, path, times, flags))
     }
 
     fn opendir(sim, path: *const c_char) -> *mut libc::DIR {
@@ -503,19 +505,19 @@ wrap! {
     }
 
     fn fopen(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        sim.open_stream(("fopen", &resolve((AT_FDCWD, path))), mode, || fopen::real(path, mode))
+        open_stream(sim, ("fopen", &resolve((AT_FDCWD, path))), mode, || fopen::real(path, mode))
     }
 
     fn fopen64(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        sim.open_stream(("fopen", &resolve((AT_FDCWD, path))), mode, || fopen64::real(path, mode))
+        open_stream(sim, ("fopen", &resolve((AT_FDCWD, path))), mode, || fopen64::real(path, mode))
     }
 
     fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
-        sim.open_stream(("fdopen", &descriptor_path(fd)), mode, || fdopen::real(fd, mode))
+        open_stream(sim, ("fdopen", &descriptor_path(fd)), mode, || fdopen::real(fd, mode))
     }
 
     fn freopen(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
-        sim.open_stream(("freopen", &resolve((AT_FDCWD, path))), mode, || freopen::real(path, mode, stream))
+        open_stream(sim, ("freopen", &resolve((AT_FDCWD, path))), mode, || freopen::real(path, mode, stream))
     }
 
     fn aio_write(sim, request: *mut c_void) -> i32 {

@@ -12,13 +12,14 @@ use crate::{
         address,
         descriptor::{self, at_once, is_blocking, is_ready},
     },
-    turns::{Sim, incident::Faults},
+    turns::{Sim, files::journaled, incident::Faults},
     wire::{Disruption, Fact, Fault, Site},
 };
 use libc::{c_void, sockaddr};
 use std::{
     mem,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    path::Path,
     slice,
 };
 
@@ -205,8 +206,8 @@ wrap! {
         sim.before_socket_use();
         let Some(socket) = Descriptor { sim, fd }.addressed(to) else {
             // The name of an abstract socket is no path, and binding it creates no file.
-            let file = address::read_unix(to, size).filter(|name| !name.starts_with('@')).map(|name| std::path::Path::new(".").join(name));
-            let result = sim.journaled(&Target::Names(file.as_slice()), |_| bind::real(fd, to, size));
+            let file = address::read_unix(to, size).filter(|name| !name.starts_with('@')).map(|name| Path::new(".").join(name));
+            let result = journaled(sim, &Target::Names(file.as_slice()), |_| bind::real(fd, to, size));
             if result == 0 { sim.outside.binds_unix(sim.scheduler, fd); }
             return result;
         };

@@ -4,11 +4,11 @@ use super::{
     record::{Directories, Recorder, Target},
     undo,
 };
-use crate::wire::mix;
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
     fs::{self, File, Permissions},
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     io::{self, Write as _},
     os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink},
     path::{Path, PathBuf},
@@ -23,6 +23,10 @@ struct Sandbox {
     tree: PathBuf,
     journal: PathBuf,
     recorder: Recorder,
+}
+
+fn mix(seed: u64, salt: u64) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one((seed, salt))
 }
 
 /// The mode and the contents of everything below `directory`.

@@ -18,6 +18,20 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// Makes a `call` that may change the `target`, and records that change in the journal. A negative result stands for an error.
+pub(crate) fn journaled<T: Default + PartialOrd>(
+    sim: &mut Sim,
+    target: &Target<'_>,
+    call: impl FnOnce(&mut Sim) -> T,
+) -> T {
+    let (before, change) = (errno(), sim.files.journal.begin(target));
+    set_errno(before);
+    let (result, errno) = (call(sim), errno());
+    sim.files.journal.end(change, result >= T::default());
+    set_errno(errno);
+    result
+}
+
 impl Sim {
     /// The step before a call on the file at `path`. One address stands for all files, so any two such calls conflict.
     pub(crate) fn before_file_use(&mut self, path: impl FnOnce() -> PathBuf) {
@@ -86,25 +100,11 @@ impl Sim {
     ) -> i32 {
         self.before_file_change(|| path.to_owned());
         match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
-            Ok(()) => self.journaled(&Target::Contents(path), |sim| {
+            Ok(()) => journaled(self, &Target::Contents(path), |sim| {
                 sim.files.change_contents(sim.scheduler, path, bytes, wording, call)
             }),
             Err(errno) => fail(errno),
         }
-    }
-
-    /// Makes a `call` that may change the `target`, and records that change in the journal. A negative result stands for an error.
-    pub(crate) fn journaled<T: Default + PartialOrd>(
-        &mut self,
-        target: &Target<'_>,
-        call: impl FnOnce(&mut Self) -> T,
-    ) -> T {
-        let (before, change) = (errno(), self.files.journal.begin(target));
-        set_errno(before);
-        let (result, errno) = (call(self), errno());
-        self.files.journal.end(change, result >= T::default());
-        set_errno(errno);
-        result
     }
 
     /// Syncs some `bytes` of an inode, or all of it. Nothing has to reach the real disk.

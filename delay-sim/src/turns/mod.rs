@@ -12,7 +12,7 @@
 
 pub(crate) mod callers;
 pub(crate) mod crashes;
-mod files;
+pub(crate) mod files;
 pub(crate) mod incident;
 mod steps;
 mod waits;

@@ -47,20 +47,17 @@ fn a_run_leaves_the_files_of_a_plain_run() {
                 thread::sleep(Duration::from_millis(20));
             }
         });
-        let outcome = run(&["test", "--samples", "20"]);
+        let outcome = run(&["test", "--samples", "20", "-E", "not test(always_fails)"]);
         is_over.store(true, SeqCst);
         outcome
     });
     outcome.ends_with(100).says(&["2 passed, 6 failed"]).does_not_say("could not be undone");
-    project.cargo_test(&[("TREE", "plain")], &["--lib"]).ends_with(0);
+    project.cargo_test(&[("TREE", "plain")], &["--lib", "--", "--skip", "always_fails"]).ends_with(0);
     assert_eq!(listing(&project, "explored"), listing(&project, "plain"));
 
     let trace = Project::trace("user-files", "user_files__s0");
     run(&["replay", trace.to_str().unwrap()]).says(&["an update is lost"]);
     assert_eq!(listing(&project, "explored"), listing(&project, "plain"));
 
-    run(&["test", "always_fails", "--run-ignored=only"])
-        .ends_with(100)
-        .says(&["the real failure"])
-        .does_not_say("NotFound");
+    run(&["test", "always_fails"]).ends_with(100).says(&["the real failure"]).does_not_say("NotFound");
 }
