@@ -158,8 +158,11 @@ impl Story {
         let faults = self.deviations.iter().filter(|it| matches!(it.kind, Kind::Fault(_) | Kind::Recovery(_)));
         let needed_faults: Vec<u64> =
             faults.map(|it| it.step).filter(|step| neighbours.needs_fault(&interventions, *step)).collect();
-        // The last deviation is the likeliest culprit.
-        let suspect = self.deviations.last().map(|last| last.step as u32 - 1);
+        // The last deviation is the likeliest culprit. For a late input, that is the last step that overtakes the input.
+        let suspect = self.deviations.last().and_then(|last| match last.kind {
+            Kind::LateInput { .. } => Some(end.deviations.last()?.step),
+            _ => Some(last.step as u32 - 1),
+        });
         self.nearest = neighbours.nearest(&end, suspect, &self.events);
         self.failing = neighbours.failures;
         for (at, turn) in self.turns.iter_mut().enumerate().rev().filter(|_| end.deviations.len() <= TURNS_MAX) {

@@ -78,14 +78,12 @@ fn the_risk_is_replayed_pinned_and_set_in_the_settings_file() {
     project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
     project.delay(&["test", "warned"]).ends_with(100).says(&["FAIL", "pinned trace", TITLE]).does_not_say(EXCESS);
 
-    // The pin's incident is no longer enough, but a sample beyond the bound finds the pinned failure.
-    let mut edited = project.command(&["test", "warned"]);
-    edited.envs([("PATIENT", "1"), ("DELAY_BEYOND_BOUND", "warn")]);
-    project
-        .outcome(edited)
-        .ends_with(100)
-        .says(&["this is the failure of the pin delay-snapshots/beyond_kept__warned@", " fails: delay-snapshots/"])
-        .does_not_say("fixed:");
+    // With so few steps the pin cannot reach its failure, but a sample beyond the bound does.
+    let pin = format!("delay-snapshots/{}", project.pins()[0]);
+    project.write(&pin, &project.read(&pin).replace("max_steps: 2048", "max_steps: 2"));
+    let mut warned = project.command(&["test", "warned"]);
+    warned.env("DELAY_BEYOND_BOUND", "warn");
+    project.outcome(warned).ends_with(100).says(&["FAIL", "this is the failure of the pin"]).does_not_say("fixed:");
 }
 
 #[test]
