@@ -27,6 +27,7 @@ page!(races, "../docs/guide/races.md");
 page!(databases, "../docs/guide/databases.md");
 page!(crashes, "../docs/guide/crashes.md");
 page!(storage, "../docs/guide/storage.md");
+page!(unsafe_code, "../docs/guide/unsafe-code.md");
 page!(first_test, "../docs/guide/first-test.md");
 page!(from_tokio, "../docs/guide/from-tokio.md");
 page!(failures, "../docs/guide/failures.md");

@@ -1,7 +1,7 @@
 //! How long and how deep a test is searched.
 
 use delay_formats::protocol::Shard;
-use delay_sim::wire::{Explorer, ForcedSelect, Limits, Pace, mix};
+use delay_sim::wire::{Culprit, Explorer, ForcedSelect, Limits, Pace, mix};
 use std::time::Duration;
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
@@ -199,6 +199,7 @@ impl Budget {
             patience: self.patience.as_millis().try_into().unwrap_or(u32::MAX),
             probe: 0,
             keeps_start: false,
+            watched: Culprit::NONE,
         }
     }
 }

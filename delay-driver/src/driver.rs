@@ -123,6 +123,10 @@ impl<R: Runner> Driver<R> {
                 execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
             }
         }
+        // Only a second run can record the stack of the earlier access.
+        if let Some(watched) = execution.culprit().filter(|_| limits.is_narrated) {
+            execution = self.runner.run(completed.as_ref().unwrap_or(schedule), Limits { watched, ..limits })?;
+        }
         execution.time = self.runner.elapsed().saturating_sub(start);
         name_requests(&mut execution, &schedule.settings, &mut |word| self.runner.is_constant(word));
         self.accepted.remove_panics(&mut execution);

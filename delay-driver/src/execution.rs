@@ -8,8 +8,8 @@ use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable, Source},
     wire::{
-        Activity, Addresses, Candidate, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits, MILLISECOND,
-        Schedule, Settings, Suspect, Taken, Totals,
+        Activity, Addresses, Candidate, Culprit, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits,
+        MILLISECOND, Schedule, Settings, Suspect, Taken, Totals,
     },
 };
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
@@ -39,6 +39,10 @@ pub enum Failure {
     /// libtest reports the test as failed.
     Test,
     Signal(i32),
+    /// It has used freed memory, or has freed memory twice.
+    FreedMemory,
+    /// It has had a data race, and has otherwise passed.
+    DataRace,
     /// A task has panicked, and nobody has awaited it.
     UnjoinedPanic,
     Deadlock,
@@ -165,6 +169,11 @@ impl Execution {
         self.mismatch.as_ref().map(|mismatch| mismatch.severity())
     }
 
+    /// The earlier access of its use after free, or else of its data race.
+    pub(crate) fn culprit(&self) -> Option<Culprit> {
+        self.facts.get(&Fact::UsesFreedMemory).or(self.facts.get(&Fact::DataRace))?.parse().ok()
+    }
+
     /// The code addresses of the first few panics.
     pub fn panics(&self) -> Vec<u32> {
         self.facts.get(&Fact::Panic).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0
@@ -286,14 +295,16 @@ impl Execution {
         let too_long = || Outcome::Unknown("it takes more steps than --max-steps allows".to_owned());
         Outcome::Failed(match self.status & SIGNAL_MASK {
             SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
+            _ if self.has(Fact::UsesFreedMemory) => Failure::FreedMemory,
             // The leaps of the clock may have caused such a failure.
             _ if self.has(Fact::HasLeapt) && (self.status != 0 || self.has(Fact::Deadlock)) => return too_long(),
             signal @ 1.. => Failure::Signal(signal),
             _ if self.status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
             _ if self.has(Fact::Deadlock) => Failure::Deadlock,
+            _ if self.has(Fact::Cut) && self.is_endless(passing) => Failure::Endless,
+            _ if self.has(Fact::DataRace) => Failure::DataRace,
             _ if !self.has(Fact::Cut) => return Outcome::Passed,
-            _ if self.is_endless(passing) => Failure::Endless,
             _ => return too_long(),
         })
     }

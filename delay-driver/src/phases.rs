@@ -1,4 +1,4 @@
-//! The searches of one test, in order: random incidents, as the test is written, on several threads, with a late task, and with forced yields.
+//! The searches of one test, in order: random incidents, as the test is written, on several threads, with the checks of memory, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
 //! All phases have their first pass, which completes the baseline, before any has its second. Generated races come between the passes.
@@ -19,6 +19,9 @@ use std::{io, mem, time::Duration};
 
 /// If this many schedules fail on several threads and none passes, the test is taken to depend on its flavor.
 const FLAVOR_SCHEDULES: u64 = 32;
+
+/// The checks of memory get one part in this many of a test's time, because the user has asked for them.
+const MEMORY_SEARCH_SHARE: u32 = 2;
 
 /// A postponed test begins anew. So it is postponed only if its baselines have taken less than this.
 const REPEATED_TIME_MAX: Duration = Duration::from_secs(2);
@@ -86,9 +89,11 @@ fn run_phases<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass
     let share = driver.time_left() / SIDE_SEARCH_SHARE;
     let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| share);
     let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| share);
-    let phases: [(Phase<R>, Duration); 4] = [
-        (as_written, for_lateness + for_yields),
-        (on_several_threads, for_lateness + for_yields),
+    let for_memory = survey.memory_settings().map_or(Duration::ZERO, |_| driver.time_left() / MEMORY_SEARCH_SHARE);
+    let phases: [(Phase<R>, Duration); 5] = [
+        (as_written, for_memory + for_lateness + for_yields),
+        (on_several_threads, for_memory + for_lateness + for_yields),
+        (with_memory_checks, for_lateness + for_yields),
         (with_a_late_task, for_yields),
         (with_forced_yields, Duration::ZERO),
     ];
@@ -197,7 +202,7 @@ fn unless_a_schedule_passes<R: Runner>(
 
 /// One task is late, for another task's timer or for its own.
 fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
-    let mut earlier = mem::take(&mut survey.late);
+    let earlier = mem::take(&mut survey.late);
     let Some(requested) = survey.lateness_settings() else { return Ok(()) };
     // The timers of dependencies are not part of the baseline.
     let can_afford = || {
@@ -208,14 +213,36 @@ fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn
     if !survey.first.has(Fact::HasOwnTimer) && !can_afford() {
         return Ok(());
     }
+    search_each_flavor(driver, survey, turn, (&requested, earlier), Settings::has_lateness, |survey| &mut survey.late)
+}
+
+/// Plain accesses are checked for data races, and atomic loads may be stale.
+fn with_memory_checks<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+    let earlier = mem::take(&mut survey.memory);
+    let Some(requested) = survey.memory_settings() else { return Ok(()) };
+    search_each_flavor(driver, survey, turn, (&requested, earlier), Settings::checks_memory, |survey| {
+        &mut survey.memory
+    })
+}
+
+/// Searches with the `requested` settings as the test is written, and then on several threads. Stops once the known risks have left no
+/// settings that are `worth` a search. Adds the searches without a finding to the `results`.
+fn search_each_flavor<R: Runner>(
+    driver: &mut Driver<R>,
+    survey: &mut Survey,
+    turn: Turn,
+    (requested, mut earlier): (&Settings, Vec<Searched>),
+    worth: fn(&Settings) -> bool,
+    results: fn(&mut Survey) -> &mut Vec<Searched>,
+) -> Result<(), Stop> {
     let mut flavors = Vec::from_iter(survey.works_on_several_threads().then(|| requested.clone()));
     flavors.push(requested.with(Switch::AsWritten));
-    while let Some(settings) = flavors.last().map(|it| survey.without_known_risks(it)).filter(Settings::has_lateness) {
+    while let Some(settings) = flavors.last().map(|it| survey.without_known_risks(it)).filter(worth) {
         let searched = search(driver, &mut earlier, settings, (turn, flavors.len() as u32))?;
         if let Some((schedule, execution)) = &searched.found {
             survey.classify(driver, schedule, execution, &searched.found_after())?;
         } else {
-            survey.late.push(searched);
+            results(survey).push(searched);
             flavors.pop();
         }
     }

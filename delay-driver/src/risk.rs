@@ -2,7 +2,7 @@
 //!
 //! The searches, the reports, the flags and the settings file all read the one table in this file.
 
-use crate::execution::Execution;
+use crate::execution::{Execution, Failure};
 use delay_sim::wire::{Fact, Settings, Switch};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -28,7 +28,7 @@ enum Control {
 pub enum Search {
     /// The main searches choose it at single steps. Side searches and generated races leave it out.
     Main,
-    /// It has a short phase of its own, and all other searches leave it out. `--tokio` turns it off instead of denying it.
+    /// It has a phase of its own, and all other searches leave it out. `--tokio` turns it off instead of denying it.
     Side,
     /// It holds for whole executions, in any search.
     Any,
@@ -121,6 +121,22 @@ risks! {
         search: Search::Generated,
         occurs_in: |it| it.has(Fact::HasUnstatedOutage),
     }
+    DataRace {
+        name: "data-race",
+        help: "Two threads access the same memory, and nothing orders them. Only --check-memory searches for this",
+        assumption: "the test has passed, but a data race is undefined behaviour, so another compiler or processor may break it",
+        control: Control::OnWith(Switch::DataRaces),
+        search: Search::Side,
+        occurs_in: |it| it.failure() == Some(Failure::DataRace),
+    }
+    WeakMemory {
+        name: "weak-memory",
+        help: "An atomic load returns an older value, as its ordering allows. Only --check-memory searches for this",
+        assumption: "a load returns an older value; the orderings allow that, although it may be rare or impossible on your processor",
+        control: Control::OnWith(Switch::StaleReads),
+        search: Search::Side,
+        occurs_in: |it| it.has(Fact::ReadsStale),
+    }
 }
 
 impl Risk {
@@ -129,6 +145,9 @@ impl Risk {
     /// The risks in which a task is late.
     pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
 
+    /// The risks that `--check-memory` turns on.
+    pub const MEMORY: [Self; 2] = [Self::DataRace, Self::WeakMemory];
+
     /// The risks that this kind of `search` tries.
     pub fn of(search: Search) -> impl Iterator<Item = &'static Self> {
         Self::ALL.iter().filter(move |risk| risk.search() == search)
@@ -136,8 +155,15 @@ impl Risk {
 
     /// The switches that a run without options needs.
     pub fn default_switches() -> Vec<Switch> {
-        let rows = Self::ALL.into_iter().map(Self::row).filter(|row| row.search != Search::Generated);
-        rows.filter_map(|row| if let Control::OnWith(switch) = row.control { Some(switch) } else { None }).collect()
+        Self::switches(
+            Self::ALL.into_iter().filter(|risk| risk.search() != Search::Generated && !Self::MEMORY.contains(risk)),
+        )
+    }
+
+    /// The switches that turn these `risks` on.
+    pub fn switches(risks: impl IntoIterator<Item = Self>) -> Vec<Switch> {
+        let controls = risks.into_iter().map(|risk| risk.row().control);
+        controls.filter_map(|control| if let Control::OnWith(switch) = control { Some(switch) } else { None }).collect()
     }
 
     /// `settings`, changed so that no schedule has one of the `risks`.

@@ -162,7 +162,7 @@ impl<R: Runner> Driver<R> {
         let is_over = execution.calls.iter().all(|call| call.status == Status::Returned);
         match execution.outcome {
             Outcome::Unknown(_) if is_over && execution.has(Fact::Cut) => execution.outcome = Outcome::Passed,
-            Outcome::Failed(Failure::Signal(_)) | Outcome::Unknown(_) => return Ok(false),
+            Outcome::Failed(Failure::Signal(_) | Failure::FreedMemory) | Outcome::Unknown(_) => return Ok(false),
             _ => {}
         }
         if scenario.serial.is_some() {

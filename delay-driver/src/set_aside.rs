@@ -9,7 +9,7 @@
 //!    in every schedule on several threads (`phases.rs`). Or a serial order gives the outcome of the race (`serial.rs`), or the
 //!    failure is gone in real time (`rechecks.rs`).
 //!
-//! A fatal signal is never set aside.
+//! A fatal signal, a use of freed memory and a data race are never set aside.
 
 use crate::{
     driver::{Driver, Runner},
@@ -31,7 +31,7 @@ impl<R: Runner> Driver<R> {
     ) -> io::Result<Rc<Execution>> {
         let failure = execution.failure().filter(|_| !schedule.settings.has(Switch::NoExcuses));
         let Some(failure) = failure else { return Ok(Rc::new(execution)) };
-        if matches!(failure, Failure::Signal(_)) {
+        if matches!(failure, Failure::Signal(_) | Failure::FreedMemory | Failure::DataRace) {
             let is_accepted = self.is_accepted(schedule, &execution, limits)?;
             return if is_accepted { self.pass_over(schedule, execution, limits) } else { Ok(Rc::new(execution)) };
         }

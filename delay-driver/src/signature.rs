@@ -41,7 +41,10 @@ impl Signature {
                 let (body, others): (Vec<_>, Vec<_>) = waits.partition(|it| it.task == MAIN);
                 (BTreeSet::new(), if others.is_empty() { body } else { others }.iter().map(|it| it.site.own).collect())
             }
-            (None, None) => (words(&execution.returned_error().unwrap_or_default()), BTreeSet::new()),
+            (None, None) => {
+                let accesses = events.iter().filter(|it| matches!(it.kind, Kind::Fatal | Kind::Conflict));
+                (words(&execution.returned_error().unwrap_or_default()), accesses.map(|it| it.site.caller).collect())
+            }
         };
         // A task's panic is one failure, whether or not the test joins that task.
         Self { failure: failure.filter(|_| panic.is_none()), severity: execution.severity(), words, places }

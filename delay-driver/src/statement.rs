@@ -40,6 +40,12 @@ const FEW_INCIDENTS: &str = "the search ended after few incidents, so rare failu
 const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, so single delays and faults were tried at only some places; \
                                 -v has the numbers, and a larger --budget tries more";
 
+const ASSUMES_SEQ_CST: &str =
+    "a pass assumes that there are no data races, and treats all atomics as SeqCst; --check-memory checks both";
+const POISONS: &str = "freed memory was poisoned, and a second free would have failed";
+const OTHER_ALLOCATOR: &str =
+    "the test has an allocator of its own, so freed memory, data races and weak orderings were not checked";
+
 const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until the other tasks wait; other schedules are sampled, \
                        so a pass is no proof";
 
@@ -96,6 +102,7 @@ impl Statement {
         statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
         statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
         statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
+        statement.lines.extend(memory_claim(survey).map(|claim| format!("{claim} of the schedules")));
         statement.lines.extend(survey.races.claims.iter().chain(&survey.races.lines).cloned());
         statement.add_doubts(survey, budget);
         statement.doubts.extend(survey.races.doubts.iter().cloned());
@@ -111,6 +118,27 @@ impl Statement {
             let names: Vec<String> = risks.iter().map(|risk| format!("`{risk}`")).collect();
             self.pass.extend_first_clause(&format!(", without the accepted {}", names.join(" and ")));
         }
+    }
+
+    /// Says what the result assumes about memory. A pass shows that as a footnote if the workspace `has_unsafe` code or weak orderings.
+    /// The `obstacle` says why the build could not have the checks that the user has asked for.
+    pub fn add_memory(&mut self, survey: &Survey, has_unsafe: bool, obstacle: Option<&str>) {
+        let matters = (has_unsafe || survey.first.has(Fact::HasWeakAtomics)) && !self.pass.is_sequential;
+        let is_requested = survey.requested.checks_memory();
+        let (limit, is_shown) = match obstacle {
+            _ if survey.first.has(Fact::HasOtherAllocator) && is_requested => {
+                (LimitKind::Warning.of(OTHER_ALLOCATOR), true)
+            }
+            _ if survey.first.has(Fact::HasOtherAllocator) => (LimitKind::Remark.of(OTHER_ALLOCATOR), matters),
+            Some(why) => {
+                (LimitKind::Warning.of(format!("data races and weak orderings were not checked, because {why}")), true)
+            }
+            None if is_requested => return self.lines.push(POISONS.to_owned()),
+            None => (LimitKind::Remark.of(ASSUMES_SEQ_CST), matters),
+        };
+        self.lines.extend((!survey.first.has(Fact::HasOtherAllocator)).then(|| POISONS.to_owned()));
+        self.lines.push(limit.text.clone());
+        self.pass.limits.extend(is_shown.then_some(limit));
     }
 
     /// Counts the accepted findings with these `names`, which the searches have met, in the first clause of a pass.
@@ -176,7 +204,10 @@ impl Statement {
             survey.multi_thread_search().map(|it| (it, "on several threads, ", survey.is_denied(Risk::Flavor)));
         let late = survey.late.iter().map(|it| (it, "with a slow task, ", denies_lateness));
         let yields = survey.yields.iter().map(|it| (it, "with forced yields, ", survey.is_denied(Risk::Yields)));
-        for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late).chain(yields) {
+        let denies_memory = Risk::MEMORY.into_iter().any(|risk| survey.is_denied(risk));
+        let memory = survey.memory.iter().map(|it| (it, "with the checks of memory, ", denies_memory));
+        for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late).chain(yields).chain(memory)
+        {
             let missing = missing_baseline(searched.sampler.coverage(), !self.has_partial_baseline);
             let texts = if self.has_partial_baseline { &mut self.lines } else { &mut self.doubts };
             texts.extend(missing.map(|missing| format!("{condition}{missing} (see {option})")));
@@ -256,7 +287,7 @@ fn clauses(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside:
     let mut counts = vec![work(survey, budget)];
     // In a cluster, the single crashes are only a small part of the faults.
     let single_faults = survey.as_written.as_ref().filter(|_| survey.incidents.is_none()).and_then(faults_tried);
-    counts.extend(set_aside.summary().into_iter().chain(single_faults));
+    counts.extend(memory_claim(survey).into_iter().chain(set_aside.summary()).chain(single_faults));
     let mut clauses = vec![counts.join(", ")];
     clauses.extend(conditions.all_held());
     clauses.extend(survey.races.claims.iter().skip(1).cloned());
@@ -286,6 +317,16 @@ fn clauses(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside:
         _ => clauses.push("no race seen in your own code".to_owned()),
     }
     clauses
+}
+
+/// Says which checks of `--check-memory` have found nothing, and in how many schedules.
+fn memory_claim(survey: &Survey) -> Option<String> {
+    let settings = survey.memory.first()?.sampler.settings();
+    let checks = [(Switch::DataRaces, "data races"), (Switch::StaleReads, "stale reads")];
+    let names: Vec<&str> =
+        checks.into_iter().filter(|(switch, _)| settings.has(*switch)).map(|(_, name)| name).collect();
+    let schedules = survey.memory.iter().map(Searched::schedules).sum();
+    Some(format!("{} checked in {}", names.join(" and "), grouped(schedules)))
 }
 
 /// The limits of a pass. Unlike its clauses, none of these is ever left out.

@@ -5,7 +5,7 @@
 
 use crate::{
     driver::{Driver, Runner},
-    execution::Execution,
+    execution::{Execution, Failure},
     minimise::{Finding, Unconfirmed, confirm},
     random_incidents::Incidents,
     risk::{Risk, Search},
@@ -105,6 +105,8 @@ pub struct Survey {
     /// The searches with a late task, one for each flavor.
     pub(crate) late: Vec<Searched>,
     pub(crate) yields: Option<Searched>,
+    /// The searches for data races and with stale reads, one for each flavor.
+    pub(crate) memory: Vec<Searched>,
     pub(crate) races: Races,
     /// What has become of the pairs of its requests, if races are on.
     pub pairs: Option<Pairs>,
@@ -133,6 +135,7 @@ impl Survey {
             multi_thread: MultiThread::NotTried,
             late: Vec::new(),
             yields: None,
+            memory: Vec::new(),
             races: Races::default(),
             pairs: None,
             accepted_races: Vec::new(),
@@ -167,7 +170,7 @@ impl Survey {
             }
             // A task that panics for want of an outside server must not fail the run.
             let lacks_server = first.has(Fact::Unreachable) && survey.is_denied(Risk::TaskPanics);
-            if first.unjoined_panic().is_none() || lacks_server {
+            if first.unjoined_panic().is_none() && !first.has(Fact::UsesFreedMemory) || lacks_server {
                 return Err(Stop::DefaultDoesNotPass(Box::new(default), first));
             }
             survey.classify(driver, &default, &first, "found in the first schedule")?;
@@ -196,7 +199,12 @@ impl Survey {
 
     /// The searches that have ended without a finding.
     pub(crate) fn searches(&self) -> impl Iterator<Item = &Searched> {
-        self.as_written.iter().chain(self.multi_thread_search()).chain(&self.late).chain(&self.yields)
+        self.as_written
+            .iter()
+            .chain(self.multi_thread_search())
+            .chain(&self.late)
+            .chain(&self.yields)
+            .chain(&self.memory)
     }
 
     /// The risks that have ended the search for their kind.
@@ -225,6 +233,12 @@ impl Survey {
     pub(crate) fn yield_settings(&self) -> Option<Settings> {
         let applies = self.requested.has(Switch::Yields) && self.first.has(Fact::UsesBudget);
         applies.then(|| Risk::only(&[Risk::Yields], &self.requested.with(Switch::AsWritten)))
+    }
+
+    /// The settings of the search for data races and with stale reads, if the user has asked for that and it can be trusted.
+    pub(crate) fn memory_settings(&self) -> Option<Settings> {
+        let applies = self.requested.checks_memory() && !self.first.has(Fact::HasOtherAllocator);
+        applies.then(|| Risk::only(&Risk::MEMORY, &self.requested))
     }
 
     /// `settings` without one risk of each finding so far. That is the risk that the user would accept, unless it is denied.
@@ -266,6 +280,9 @@ impl Survey {
         if self.first.has(Fact::UsesServer) {
             driver.check_default(&self.default)?;
         }
+        if self.requested.has(Switch::DataRaces) {
+            explain_by_memory(driver, &mut finding)?;
+        }
         let is_intended = is_intended_panic(driver, &finding)?;
         let is_needed = |risk: &Risk| risk.occurs_in(&finding.execution) && (*risk != Risk::TaskPanics || is_intended);
         finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
@@ -282,6 +299,20 @@ impl Survey {
         self.risks.push(finding);
         Ok(())
     }
+}
+
+/// Repeats a `finding` of another search with the check for data races. If the execution fails after a race or a use of freed memory,
+/// it replaces that of the finding, because its report shows both accesses.
+fn explain_by_memory<R: Runner>(driver: &mut Driver<R>, finding: &mut Finding) -> io::Result<()> {
+    let Settings { scenario: None, incident: None, .. } = finding.schedule.settings else { return Ok(()) };
+    if finding.execution.culprit().is_none() {
+        let schedule = finding.schedule.with(Switch::DataRaces);
+        let execution = driver.narrate(&schedule)?;
+        if execution.culprit().is_some() && execution.failure().is_some_and(|failure| failure != Failure::DataRace) {
+            (finding.schedule, finding.execution) = (schedule, execution);
+        }
+    }
+    Ok(())
 }
 
 /// Whether the failure is a task's panic that also occurs without any delay, once the tasks are left to finish.

@@ -25,6 +25,9 @@ mod history;
 mod kernel;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
+mod memory;
+#[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
+#[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
 mod protocols;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 mod report;

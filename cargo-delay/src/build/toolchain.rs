@@ -20,6 +20,9 @@
 //!   run-time: the build fails, or a hot crate stays unoptimised with a warning.
 //! - The short pipeline keeps the calls that lead to a hook, and rustc's own inliner is off in incremental builds. Used by: the same.
 //!   Check: `the_provisional_and_the_optimised_build_have_the_same_verdicts`, `a_hot_dependency_is_optimised_and_keeps_its_steps`.
+//! - `-force-attribute` can mark all functions for the pass, the rlibs of std and libtest hold bitcode, and `rust-lld` can compile that.
+//!   Used by: `unchanged/build/memory.rs`. Check: run-time: without hooks in std, the result says that the checks are off;
+//!   `bugs_in_unsafe_code_are_found_explained_and_pinned`.
 //! - Textual IR has one definition or call on a line. Used by: `unchanged/build/optimise.rs`. Check:
 //!   `a_hot_dependency_is_optimised_and_keeps_its_steps`.
 //! - `-Zshare-generics=no` exists. Used by: `model/watch/mod.rs`. Check: run-time: without it, the engine is optimised, with a warning.

@@ -26,6 +26,9 @@ pub(crate) struct CargoArgs {
     /// The tests are built for a debugger.
     #[arg(skip)]
     pub(crate) is_debugged: bool,
+    /// The unchanged tests are built with the hooks that `--check-memory` needs.
+    #[arg(skip)]
+    pub(crate) checks_memory: bool,
     /// The ids of the binaries that need a fast build for their random incidents.
     #[arg(skip)]
     pub(crate) fast_binaries: Vec<String>,
@@ -270,6 +273,7 @@ impl CargoArgs {
             tokio: _,
             unwatched: _,
             is_debugged: _,
+            checks_memory: _,
             fast_binaries: _,
             packages: _,
             targets,
@@ -297,6 +301,7 @@ impl CargoArgs {
             tokio: _,
             unwatched,
             is_debugged: _,
+            checks_memory: _,
             fast_binaries: _,
             packages,
             targets,

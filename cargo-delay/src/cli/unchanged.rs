@@ -27,6 +27,9 @@ pub(crate) struct UnchangedArgs {
     /// Race the HTTP requests of a test against copies of themselves, and against the test's next writing request.
     #[arg(long)]
     pub(crate) race_requests: bool,
+    /// Also search for data races, and for atomic orderings that are too weak. The tests get a build of their own for this.
+    #[arg(long)]
+    pub(crate) check_memory: bool,
     /// The runtimes on which a `#[tokio::test]` is explored [default: multi-thread].
     #[arg(long, value_enum)]
     pub(crate) flavor: Option<Flavor>,

@@ -57,6 +57,7 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
     let Some(trace) = &arguments.trace else {
         let is_unchanged = |path: &PathBuf| TraceHeader::load(path).is_ok_and(|header| header.is_unchanged);
         let mut cargo = arguments.cargo.clone();
+        cargo.checks_memory = TraceHeader::any_pin_checks_memory(workspace);
         let pins = workspace.accepted_pins();
         if !cargo.is_unchanged() && pins.iter().any(is_unchanged) {
             cargo.unchanged = pins.iter().all(is_unchanged);

@@ -21,6 +21,7 @@ use crate::{
         discover::{Found, Test},
         filter::{self, Filter},
         partition,
+        trace_header::TraceHeader,
     },
     unchanged::{Findings, SettingsFile},
 };
@@ -38,6 +39,8 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     let workspace = Workspace::load(&arguments.cargo)?;
     let file = SettingsFile::load(&workspace)?;
     file.select_kinds(&mut arguments.cargo);
+    arguments.cargo.checks_memory =
+        arguments.unchanged.check_memory || file.checks_memory() || TraceHeader::any_pin_checks_memory(&workspace);
     let arguments @ TestArgs { search, unchanged, runner, export, cargo, .. } = &arguments;
     // An invalid variable is an error only for the tests that use it, and those tests report it.
     let variable =

@@ -18,7 +18,7 @@ pub(super) fn all(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test]) -> V
 
 /// What to do about the pin in `path`, if it is unused.
 pub(super) fn advice(workspace: &Workspace, cargo: &CargoArgs, tests: &[Test], path: &Path) -> Option<String> {
-    let TraceHeader { package, krate, test, source, is_unchanged } = TraceHeader::load_in(workspace, path).ok()?;
+    let TraceHeader { package, krate, test, source, is_unchanged, .. } = TraceHeader::load_in(workspace, path).ok()?;
     let built = || {
         tests
             .iter()

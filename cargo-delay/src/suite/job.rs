@@ -57,6 +57,10 @@ pub(crate) struct Job {
     pub(crate) attach: Option<(PathBuf, AttachArgs)>,
     /// The locked version, if the binary has a newer one.
     pub(crate) replaced_tokio: Option<String>,
+    /// The workspace's code in the binary has `unsafe` blocks.
+    pub(crate) has_unsafe: bool,
+    /// Why `--check-memory` cannot be trusted with this binary, as the end of a sentence.
+    pub(crate) memory_obstacle: Option<String>,
 }
 
 impl Job {

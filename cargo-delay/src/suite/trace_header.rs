@@ -24,6 +24,8 @@ pub(crate) struct TraceHeader {
     pub(crate) source: Option<String>,
     /// Whether it is of an unchanged test.
     pub(crate) is_unchanged: bool,
+    /// Whether its test has to be built as for `--check-memory`.
+    pub(crate) checks_memory: bool,
 }
 
 impl TraceHeader {
@@ -36,7 +38,13 @@ impl TraceHeader {
             test,
             source: source::of(path),
             is_unchanged: explorer.starts_with(Settings::PREFIX),
+            checks_memory: explorer.parse().is_ok_and(|settings: Settings| settings.checks_memory()),
         })
+    }
+
+    /// Whether any pin in the `workspace` needs a build for `--check-memory`.
+    pub(crate) fn any_pin_checks_memory(workspace: &Workspace) -> bool {
+        workspace.pinned_traces().iter().any(|path| Self::load(path).is_ok_and(|header| header.checks_memory))
     }
 
     /// As [`Self::load`], but a pin belongs to the package that holds it, which may have been renamed.

@@ -2,7 +2,7 @@
 
 pub(super) use super::symbols::demangle;
 use super::{own_code::OwnCode, symbols::DROP_GLUE};
-use delay_sim::wire::{CODE_BYTES, Code, HOUSEKEEPING};
+use delay_sim::wire::{ATOMIC, CODE_BYTES, Code, HOUSEKEEPING, UNSAFE};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io, ops::Range, sync::LazyLock};
 
@@ -61,8 +61,12 @@ pub(super) fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
         let (start, end) = (addresses.start as usize / CODE_BYTES, (addresses.end as usize).div_ceil(CODE_BYTES));
         let code = classify(name, own);
         map.resize(map.len().max(end), Code::Glue as u8);
-        let is_housekeeping = name.trim_start_matches('<').starts_with("tokio::runtime::");
-        map[start..end].fill(code as u8 | if is_housekeeping { HOUSEKEEPING } else { 0 });
+        let is_in = |module| name.trim_start_matches('<').starts_with(module);
+        let is_unsafe = code == Code::Crate || code == Code::Own && own.has_unsafe;
+        let marks =
+            [(HOUSEKEEPING, is_in("tokio::runtime::")), (ATOMIC, is_in("core::sync::atomic::")), (UNSAFE, is_unsafe)];
+        map[start..end]
+            .fill(marks.iter().filter(|(_, applies)| *applies).fold(code as u8, |byte, (mark, _)| byte | mark));
         if code > Code::Logging {
             names.insert(addresses.start, format!("{} {}\n", addresses.start, short_name(name)));
         }
@@ -102,7 +106,7 @@ fn class_of(path: &str) -> Option<Code> {
     STARTS.iter().find(|(_, start)| path.starts_with(start)).map(|(code, _)| *code)
 }
 
-fn classify(name: &str, own: &OwnCode) -> Code {
+pub(super) fn classify(name: &str, own: &OwnCode) -> Code {
     if let Some(dropped) = dropped_by(name) {
         let dropped = dropped.trim_start_matches('<');
         // Of tokio's own types only a `Stage` counts: it is a task's future or its output.

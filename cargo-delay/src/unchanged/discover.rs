@@ -2,9 +2,9 @@
 
 use super::{
     build::{self, Built},
-    code_map,
+    code_map::{self, Function},
     own_code::{OwnCode, OwnCrate},
-    sometimes,
+    sometimes, unsafe_code,
 };
 use crate::{
     build::{binary::TestBinary, workspace::Workspace, wrapper::write},
@@ -17,8 +17,14 @@ use crate::{
 };
 use cargo_metadata::Target;
 use delay_formats::protocol::{Kind, TestRecord};
-use delay_sim::wire::FUNCTIONS_EXTENSION;
-use std::{collections::HashMap, ffi::OsString, fs, io, sync::Arc};
+use delay_sim::wire::{Code, FUNCTIONS_EXTENSION};
+use std::{
+    collections::{BTreeSet, HashMap},
+    ffi::OsString,
+    fs, io,
+    path::PathBuf,
+    sync::Arc,
+};
 
 /// Builds the `packages` for the simulator and returns their ordinary tests.
 pub(crate) fn find_tests(
@@ -65,6 +71,31 @@ fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str, libraries
     workspace.targets().filter_map(own_crate).collect()
 }
 
+/// Finds the user's functions by their source files. Also returns why `--check-memory` cannot be trusted with the binary, if so.
+fn read_sources(
+    functions: &[Function],
+    crates: &[OwnCrate],
+    lines: &addr2line::Loader,
+    built: &Built,
+    root: &str,
+) -> (OwnCode, Option<String>) {
+    let file_at = |address| Some(PathBuf::from(lines.find_location(address).ok()??.file?));
+    let mut own = OwnCode::new(crates, functions.iter().map(|it| (it.name.as_str(), it.addresses.start)), file_at);
+    let files = |own: &OwnCode, least: Code| -> BTreeSet<PathBuf> {
+        let wanted = functions.iter().filter(|function| code_map::classify(&function.name, own) >= least);
+        wanted.filter_map(|function| file_at(function.addresses.start)).collect()
+    };
+    // A closure that the macro of a dependency has written lies in a file of that dependency.
+    let is_own = |file: &PathBuf| crates.iter().any(|krate| file.starts_with(&krate.directory));
+    own.has_unsafe = files(&own, Code::Own).into_iter().filter(is_own).any(|file| unsafe_code::is_in(&file));
+    let obstacle = match &built.memory_hooks {
+        Some(Ok(())) => unsafe_code::find_assembly(&files(&own, Code::Crate), root),
+        Some(Err(why)) => Some(why.clone()),
+        None => None,
+    };
+    (own, obstacle)
+}
+
 /// `None` if the binary is not libtest's.
 fn tests_of(
     binary: &Arc<TestBinary>,
@@ -88,11 +119,8 @@ fn tests_of(
     let lines =
         addr2line::Loader::new(&binary.path).map_err(|error| unreadable(io::Error::other(error.to_string())))?;
     let (krate, _hash) = binary.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default();
-    let own = OwnCode::new(
-        &own_crates(workspace, binary, krate, &built.libraries),
-        functions.iter().map(|function| (function.name.as_str(), function.addresses.start)),
-        |address| Some(lines.find_location(address).ok()??.file?.into()),
-    );
+    let crates = own_crates(workspace, binary, krate, &built.libraries);
+    let (own, memory_obstacle) = read_sources(&functions, &crates, &lines, built, workspace.root().as_str());
     let (owners, short_names) = code_map::map(&functions, &own);
     write(&map, &owners).map_err(unreadable)?;
     write(&map.with_extension(FUNCTIONS_EXTENSION), short_names.as_bytes()).map_err(unreadable)?;
@@ -130,6 +158,8 @@ fn tests_of(
             optimised: Some(built.optimised.clone()),
             attach: None,
             replaced_tokio: built.replaced_tokio.clone(),
+            has_unsafe: own.has_unsafe,
+            memory_obstacle: memory_obstacle.clone(),
         };
         let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };
         Test {

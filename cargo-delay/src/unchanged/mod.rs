@@ -9,6 +9,7 @@ mod own_code;
 mod settings_file;
 mod sometimes;
 mod symbols;
+mod unsafe_code;
 
 pub(crate) use discover::find_tests;
 pub(crate) use settings_file::{Findings, SettingsFile};

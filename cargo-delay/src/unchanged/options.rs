@@ -64,7 +64,9 @@ impl UnchangedArgs {
         let time = self.time.or(entries.iter().find_map(|entry| entry.time));
         without.extend(Risk::LATE.iter().filter(|_| time.is_some()));
         let has_punctual_children = without.contains(&Risk::SlowTasks);
-        without.extend(Risk::of(Search::Side).filter(|risk| denies_all && !denied.contains(risk)));
+        without.extend(
+            Risk::of(Search::Side).filter(|risk| denies_all && !denied.contains(risk) && !Risk::MEMORY.contains(risk)),
+        );
         denied.extend(Risk::ORIGINAL.iter().filter(|_| denies_all));
         denied.retain(|_| !self.accept_risks);
         let mut switches = Risk::default_switches();
@@ -73,6 +75,9 @@ impl UnchangedArgs {
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
         let races_requests = self.race_requests || entries.iter().find_map(|entry| entry.race_requests) == Some(true);
         switches.extend(races_requests.then_some(Switch::RaceRequests));
+        if self.check_memory || entries.iter().find_map(|entry| entry.check_memory) == Some(true) {
+            switches.extend(Risk::switches(Risk::MEMORY));
+        }
         let from_file = entries.iter().find_map(|entry| entry.faults.as_ref()).map_or(&[][..], |faults| &faults.0);
         let has_no_flag = |(fault, _): &&(Fault, u32)| self.faults.iter().all(|(flagged, _)| flagged != fault);
         let all = Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&self.faults).copied().collect());
@@ -124,6 +129,7 @@ impl UnchangedArgs {
             accept_risks: _,
             all_findings,
             race_requests,
+            check_memory,
             flavor,
             time,
             faults,
@@ -136,6 +142,7 @@ impl UnchangedArgs {
             ("except for the kind beyond-bound, --without", has_other_kind(without)),
             ("--all-findings", *all_findings),
             ("--race-requests", *race_requests),
+            ("--check-memory", *check_memory),
             ("--flavor", flavor.is_some()),
             ("--time", time.is_some()),
             ("--faults", !faults.is_empty()),

@@ -20,6 +20,8 @@ pub(super) struct OwnCode {
     crates: HashSet<String>,
     /// The user's functions in crates with ambiguous names.
     functions: HashSet<String>,
+    /// Some of the user's functions are in a file that has `unsafe` code.
+    pub(super) has_unsafe: bool,
 }
 
 impl OwnCode {
@@ -37,6 +39,7 @@ impl OwnCode {
         Self {
             crates: unique.iter().map(|krate| krate.name.clone()).collect(),
             functions: functions.filter(is_own).map(|(name, _)| enclosing_function(name).to_owned()).collect(),
+            has_unsafe: false,
         }
     }
 

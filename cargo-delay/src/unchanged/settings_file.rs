@@ -69,6 +69,8 @@ pub(super) struct Entry {
     pub(super) all_findings: Option<bool>,
     /// With `true`, like `--race-requests`.
     pub(super) race_requests: Option<bool>,
+    /// With `true`, like `--check-memory`.
+    pub(super) check_memory: Option<bool>,
     /// A list of single findings that the search passes over, as their reports name them.
     #[serde(default)]
     pub(super) accept_findings: Vec<FindingName>,
@@ -241,6 +243,11 @@ impl<'a> SettingsFile<'a> {
     /// Applies the key `all-tests`, unless a flag selects one kind of test. The file is also read on platforms without the simulator.
     pub(crate) fn select_kinds(&self, cargo: &mut CargoArgs) {
         cargo.all_tests |= self.all_tests && !cargo.is_unchanged() && instrument::is_supported(self.workspace);
+    }
+
+    /// Whether any entry has `check-memory = true`.
+    pub(crate) fn checks_memory(&self) -> bool {
+        self.entries.iter().any(|entry| entry.check_memory == Some(true))
     }
 
     /// The path of a socket is from the workspace's directory.

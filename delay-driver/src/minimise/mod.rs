@@ -191,7 +191,9 @@ impl<R: Runner> Minimiser<'_, R> {
         // A simpler schedule must not turn a failure into a risk.
         let is_wanted = |other: &Execution| {
             other.ends_like(failure, &expected_panics)
-                && Risk::of(Search::Main).all(|risk| risk.occurs_in(failure) || !risk.occurs_in(other))
+                && Risk::of(Search::Main)
+                    .chain(&Risk::MEMORY)
+                    .all(|risk| risk.occurs_in(failure) || !risk.occurs_in(other))
         };
         match find_execution(self.driver, sampler, SEARCH_SCHEDULES_MAX, time, is_wanted)?.found {
             Some((simpler, execution)) if self.driver.is_new_failure(&simpler, &execution)? => {

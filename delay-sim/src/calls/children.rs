@@ -86,6 +86,8 @@ impl Sim {
 }
 
 wrap! {
+    @kernel
+
     fn fork(sim) -> i32 {
         sim.start_child(ptr::null(), || fork::real())
     }

@@ -114,6 +114,8 @@ fn timer_setting(scheduler: &mut Scheduler, timer: usize) -> itimerspec {
 }
 
 wrap! {
+    @kernel
+
     fn close(sim, fd: i32) -> i32 {
         let file_type = Descriptor { sim, fd }.file_type();
         let is_real = sim.scheduler.kernel.object(fd).is_none() && !matches!(file_type, libc::S_IFREG | libc::S_IFDIR);

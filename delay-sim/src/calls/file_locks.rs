@@ -59,6 +59,8 @@ impl Descriptor<'_> {
 }
 
 wrap! {
+    @kernel
+
     fn flock(sim, fd: i32, operation: i32) -> i32 {
         let request = match operation {
             _ if operation & libc::LOCK_UN != 0 => LockRequest::Release,

@@ -301,6 +301,7 @@ macro_rules! wrap_under_rule {
     };
     (@one $name:ident($sim:ident $(, $argument:ident: $type:ty)*) -> $result:ty $body:block) => {
         wrap! {
+            @kernel
             fn $name($sim $(, $argument: $type)*) -> $result {
                 if $sim.scheduler.follows(Rule::AllFileCalls) $body else { $name::real($($argument),*) }
             }
@@ -396,6 +397,8 @@ wrap_under_rule! {
 }
 
 wrap! {
+    @kernel
+
     fn open64(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
         Name { sim, name: (AT_FDCWD, path) }.open(flags, mode)
     }

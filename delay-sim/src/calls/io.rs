@@ -118,6 +118,8 @@ impl Descriptor<'_> {
 }
 
 wrap! {
+    @kernel
+
     fn read(sim, fd: i32, buffer: *mut c_void, length: usize) -> isize {
         Descriptor { sim, fd }.read(&buffers::part(buffer, length), 1)
     }

@@ -6,6 +6,7 @@ use crate::{
         errno::{errno, fail},
         real_time::nanoseconds,
     },
+    memory::Atomic,
     scheduler::{
         Wait,
         node_clock::{NodeClock, deadline_after},
@@ -37,7 +38,9 @@ impl Word<'_> {
             }
             _ => sim.refuse("`futex` for more than `FUTEX_WAIT` and `FUTEX_WAKE`"),
         };
-        if *ptr::with_exposed_provenance::<u32>(self.address) != value {
+        let newest = *ptr::with_exposed_provenance::<u32>(self.address);
+        sim.memory.kernel_reads(Atomic { address: self.address, bytes: size_of::<u32>(), newest: newest.into() });
+        if newest != value {
             fail(libc::EAGAIN)
         } else if self.wait(deadline) {
             0
@@ -107,6 +110,27 @@ wrap! {
         sim.released(mutex.addr(), pthread_mutex_unlock::real(mutex))
     }
 
+    // A call that never waits is no step, but the checks of memory have to see that it takes the lock.
+    fn pthread_mutex_trylock(sim, mutex: *mut pthread_mutex_t) -> i32 {
+        sim.memory.acquire(mutex.addr());
+        pthread_mutex_trylock::real(mutex)
+    }
+
+    fn pthread_rwlock_tryrdlock(sim, lock: *mut pthread_rwlock_t) -> i32 {
+        sim.memory.acquire(lock.addr());
+        pthread_rwlock_tryrdlock::real(lock)
+    }
+
+    fn pthread_rwlock_trywrlock(sim, lock: *mut pthread_rwlock_t) -> i32 {
+        sim.memory.acquire(lock.addr());
+        pthread_rwlock_trywrlock::real(lock)
+    }
+
+    fn sem_trywait(sim, semaphore: *mut sem_t) -> i32 {
+        sim.memory.acquire(semaphore.addr());
+        sem_trywait::real(semaphore)
+    }
+
     fn pthread_rwlock_rdlock(sim, lock: *mut pthread_rwlock_t) -> i32 {
         Word { sim, address: lock.addr() }.acquire(|| libc::pthread_rwlock_tryrdlock(lock))
     }
@@ -124,7 +148,9 @@ wrap! {
         while !sim.threads.running_onces.insert(once.addr()) {
             Word { sim, address: once.addr() }.wait(None);
         }
+        sim.memory.acquire(once.addr());
         let result = sim.as_program(|| pthread_once::real(once, initialise));
+        sim.memory.release(once.addr());
         sim.threads.running_onces.remove(&once.addr());
         sim.scheduler.wake(usize::MAX, |wait| *wait == Wait::Futex(once.addr()));
         result

@@ -12,6 +12,9 @@ use std::path::PathBuf;
 
 impl Sim {
     fn map(&mut self, address: *mut c_void, length: usize, flags: i32, fd: i32, offset: i64) -> *mut c_void {
+        if flags & libc::MAP_FIXED != 0 && address != libc::MAP_FAILED {
+            self.memory.forget(address.addr()..address.addr() + length);
+        }
         if flags & libc::MAP_ANONYMOUS != 0 || address == libc::MAP_FAILED {
             return address;
         }
@@ -61,6 +64,7 @@ wrap! {
     fn mremap(sim, old: *mut c_void, old_length: usize, length: usize, flags: i32, wanted: *mut c_void) -> *mut c_void {
         let new = mremap::real(old, old_length, length, flags, wanted);
         if new != libc::MAP_FAILED {
+            sim.memory.forget(old.addr()..old.addr() + old_length);
             sim.files.mappings.relocate(old.addr(), new.addr()..new.addr() + length);
         }
         new
@@ -71,6 +75,7 @@ wrap! {
             sim.files.record_stores(sim.scheduler);
             sim.files.mappings.unmap(&(address.addr()..address.addr().saturating_add(length)));
         }
+        sim.memory.forget(address.addr()..address.addr().saturating_add(length));
         munmap::real(address, length)
     }
 

@@ -16,6 +16,7 @@
 
 #[macro_use]
 pub(crate) mod wrap;
+pub(crate) mod allocator;
 mod ancillary;
 mod buffers;
 mod children;

@@ -118,6 +118,8 @@ impl Sim {
 }
 
 wrap! {
+    @kernel
+
     fn epoll_create(sim, size: i32) -> i32 {
         sim.scheduler.kernel.open_epoll(epoll_create::real(size))
     }

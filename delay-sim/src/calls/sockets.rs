@@ -184,6 +184,8 @@ impl Sim {
 }
 
 wrap! {
+    @kernel
+
     fn socket(sim, family: i32, kind: i32, protocol: i32) -> i32 {
         let any: IpAddr = match family {
             libc::AF_INET => Ipv4Addr::UNSPECIFIED.into(),

@@ -107,6 +107,10 @@ wrap! {
                 sim.sync_all();
                 0
             }
+            libc::SYS_membarrier => {
+                sim.memory.fence_everywhere();
+                syscall::real(number, a1, a2, a3, a4, a5, a6)
+            }
             // Callers of these have a way for older kernels.
             libc::SYS_io_uring_setup | libc::SYS_epoll_pwait2 | libc::SYS_clone3 => fail(libc::ENOSYS),
             _ => syscall::real(number, a1, a2, a3, a4, a5, a6),

@@ -46,6 +46,8 @@ impl Sim {
 }
 
 wrap! {
+    @kernel
+
     fn mkstemp(sim, template: *mut c_char) -> i32 {
         sim.make_temporary(template, 0, 0)
     }

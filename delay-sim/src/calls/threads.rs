@@ -12,11 +12,16 @@ use crate::{
         Wait,
         node_clock::{NodeClock, deadline_after},
     },
-    turns::Sim,
-    wire::{Kind, Site},
+    turns::{
+        Sim,
+        memory::{announce_checks, thread_key},
+    },
+    wire::{Fact, Kind, Site},
 };
 use libc::{c_void, pthread_t, timespec};
 use std::{ptr, sync::LazyLock};
+
+const NO_HOOKS_IN_STD: &str = "the checks of memory need hooks in std, which this build of the test lacks";
 
 type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
 
@@ -35,6 +40,7 @@ extern "C" fn end_after(rounds: *mut c_void) {
     } else if let Some(mut sim) = Sim::enter() {
         let me = sim.scheduler.current;
         sim.scheduler.me().has_ended = true;
+        sim.memory.release(thread_key(sim.threads.gates[&me]));
         sim.scheduler.narrate(Kind::Exits, Site::default(), 0);
         sim.scheduler.wake(usize::MAX, |wait| *wait == Wait::End(me));
         // It stays here for good. Really ending would free memory while the next thread runs.
@@ -44,7 +50,10 @@ extern "C" fn end_after(rounds: *mut c_void) {
 
 fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void) -> *mut c_void {
     // SAFETY: the body of a thread runs at its first turn.
-    unsafe { Sim::join(gate) }.resume();
+    let mut sim = unsafe { Sim::join(gate) };
+    sim.memory.acquire(thread_key(gate));
+    sim.resume();
+    drop(sim);
     // SAFETY: the value is only a number.
     unsafe { libc::pthread_setspecific(*LAST_ROUND, ptr::without_provenance(4)) };
     let result = routine(argument);
@@ -79,6 +88,11 @@ wrap! {
             Err(error) => return error,
         };
         let thread = sim.scheduler.add_thread(frames::site());
+        if thread == BODY {
+            if !sim.memory.begin_test(sim.scheduler) { sim.end(Fact::Unsupported, NO_HOOKS_IN_STD); }
+            announce_checks(sim.memory);
+        }
+        sim.memory.release(thread_key(gate));
         sim.threads.gates.insert(thread, gate);
         sim.threads.pthreads.insert(handle, thread);
         *id = handle;
@@ -97,6 +111,7 @@ wrap! {
             sim.block(Wait::End(thread), None);
         }
         sim.devices.guards.joins(sim.scheduler);
+        sim.memory.acquire(thread_key(sim.threads.gates[&thread]));
         sim.scheduler.order(thread, sim.scheduler.current);
         if let Some(result) = result.as_mut() { *result = sim.scheduler.processes[thread].result as *mut c_void; }
         0

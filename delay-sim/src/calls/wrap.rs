@@ -3,9 +3,15 @@
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Defines `NAME`, which is libc's outside a simulation, and `NAME::real`, which always is. Outside a simulation, the block after
-/// `else` runs before libc's function.
+/// `else` runs before libc's function. A call that does not meet the condition after `where` is always libc's.
+///
+/// The list begins with `@kernel` if threads can communicate through its functions. The checks of memory then order all those calls.
 macro_rules! wrap {
-    ($(fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $body:block $(else $check:block)?)*) => {$(
+    (@kernel $($functions:tt)*) => { wrap! { @synchronises true, $($functions)* } };
+    (fn $($functions:tt)*) => { wrap! { @synchronises false, fn $($functions)* } };
+    (@synchronises $synchronises:literal, $(
+        fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $(where $condition:expr =>)? $body:block $(else $check:block)?
+    )*) => {$(
         pub(in crate::calls) mod $name {
             #[allow(unused_imports, clippy::allow_attributes, clippy::wildcard_imports, reason = "the types of the signature")]
             use super::*;
@@ -27,11 +33,16 @@ macro_rules! wrap {
         /// As for libc's function: see `calls/mod.rs`.
         #[unsafe(no_mangle)]
         pub(in crate::calls) unsafe extern "C" fn $name($($argument: $type),*) -> $result {
-            let Some($sim) = &mut crate::turns::Sim::enter() else {
+            let entered = if true $(&& $condition)? { crate::turns::Sim::enter() } else { None };
+            let Some(mut sim) = entered else {
                 $($check;)?
                 return $name::real($($argument),*);
             };
-            $body
+            let call = |$sim: &mut crate::turns::Sim| -> $result { $body };
+            if $synchronises { sim.memory.synchronise(crate::memory::KERNEL); }
+            let result = call(&mut sim);
+            if $synchronises { sim.memory.synchronise(crate::memory::KERNEL); }
+            result
         }
     )*};
 }

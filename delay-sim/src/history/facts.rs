@@ -29,6 +29,11 @@ impl Facts {
         *self.text_mut(fact) = text;
     }
 
+    pub(crate) fn forget(&mut self, fact: Fact) {
+        self.known &= !(1 << fact as u32);
+        self.texts.remove(&fact);
+    }
+
     /// Adds an `item` to a fact that is a list. Returns whether the item is new.
     pub(crate) fn learn_item(&mut self, fact: Fact, item: &str) -> bool {
         let (list, item) = (self.text_mut(fact), item.escape_debug().to_string());

@@ -20,6 +20,7 @@ pub(crate) enum Offer {
     Withdrawn,
 }
 
+#[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Entry {
     pub(crate) kind: Kind,
@@ -37,6 +38,8 @@ pub(crate) struct Entry {
     pub(crate) is_new_call: bool,
     /// The process went on to touch shared memory in code that has no steps.
     pub(crate) hides_more: bool,
+    /// It is an operation of unsafe code on a bare atomic, so plain accesses to shared memory may follow it.
+    pub(crate) may_guard_memory: bool,
     /// It is the last of its turn, or makes another process ready.
     pub(crate) hands_over: bool,
     /// It is a choice at a request to a server, and its address is its place.
@@ -69,6 +72,7 @@ impl Entry {
             is_new_call,
             hides_more,
             hands_over,
+            may_guard_memory: false,
             is_request: false,
             relevance: if kind == Kind::Choice { Relevance::Baseline } else { Relevance::Dependency },
             has_own_bystander: false,
@@ -95,6 +99,8 @@ pub(crate) struct Log {
     /// By the index of their entry.
     pub(crate) texts: BTreeMap<usize, String>,
     pub(crate) exchanges: BTreeMap<usize, ServerExchange>,
+    /// The events that the checks of memory have added in hindsight, each with the index of the entry that it precedes, and its text.
+    pub(crate) evidence: Vec<(usize, Entry, String)>,
     /// The entry of the running process's last step in this turn, if it could have been delayed there.
     pub(crate) last_step: Option<u32>,
     /// How many entries are of the set-up, which gets no deviations.
@@ -127,6 +133,13 @@ impl Log {
     pub(crate) fn hand_over(&mut self) {
         if let Some(entry) = self.last_step {
             self.entries[entry as usize].hands_over = true;
+        }
+    }
+
+    /// Plain accesses to shared memory may follow the last step, so the search is also offered a delay after that step.
+    pub(crate) fn mark_guard(&mut self) {
+        if let Some(entry) = self.last_step {
+            self.entries[entry as usize].may_guard_memory = true;
         }
     }
 

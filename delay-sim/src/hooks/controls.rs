@@ -14,7 +14,12 @@ use crate::{
 extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
     let (request, text) = (request.as_str(), text.as_str());
     Sim::enter().is_some_and(|mut sim| match request.parse() {
-        Ok(request) => sim.hear_test(request, text),
+        Ok(request) => {
+            let answer = sim.hear_test(request, text);
+            // The test may have waited for a node to crash or settle, and relies on all that the node has done.
+            sim.memory.acquire_all();
+            answer
+        }
         Err(_) => request.parse().is_ok_and(|hook| super::libraries::hear_library(&mut sim, hook, text)),
     })
 }

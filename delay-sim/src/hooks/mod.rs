@@ -1,4 +1,4 @@
-//! The functions that instrumented code calls: LLVM's hooks for atomic operations, the hooks in tokio, and `delay-testkit`.
+//! The functions that instrumented code calls: LLVM's hooks for atomic operations and plain accesses, the hooks in tokio, and `delay-testkit`.
 //!
 //! The callers are compiled by the same toolchain against the signatures here. Outside a simulation, each function does nothing
 //! but the atomic operation that it stands for.
@@ -7,6 +7,7 @@
 mod atomics;
 mod controls;
 mod libraries;
+mod plain;
 mod races;
 mod script;
 mod slice;
@@ -14,4 +15,4 @@ mod timers;
 mod tokio;
 mod tsan;
 
-use atomics::on_atomic;
+use atomics::{on_atomic, on_atomic_in_std, on_compiler_fence, on_fence};

@@ -24,6 +24,7 @@ extern "C" fn delay_sim_schedule(
     has_slot: bool,
 ) {
     if let Some(sim) = Sim::enter() {
+        sim.memory.release(data);
         sim.devices.tasks.schedule(sim.scheduler, task, Poll { runtime, run, data }, has_slot, frames::site);
     }
 }
@@ -35,6 +36,8 @@ extern "C" fn delay_sim_worker_index() -> usize {
     let Some(runtime) = sim.scheduler.me().polled_by else { return usize::MAX };
     loop {
         if let Some(index) = sim.devices.tasks.workers.worker_index(sim.scheduler, runtime) {
+            // On tokio, the tasks that have had this index before have run on the same thread.
+            sim.memory.acquire_all();
             return index;
         }
         sim.block(Wait::Worker(runtime), None);
@@ -85,6 +88,7 @@ impl MultiThreadRuntime<'_> {
                 while self.sim.devices.tasks.close(self.sim.scheduler, runtime) {
                     self.sim.block(Wait::Worker(runtime), None);
                 }
+                self.sim.memory.acquire_all();
             }
         }
         true
@@ -102,6 +106,7 @@ impl MultiThreadRuntime<'_> {
             }
             sim.block(Wait::Worker(runtime), is_free.then_some(deadline));
         }
+        sim.memory.acquire_all();
         sim.threads.return_threads(sim.scheduler, &sim.devices.tasks, runtime);
     }
 }

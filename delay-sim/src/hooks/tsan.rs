@@ -1,12 +1,13 @@
-//! What LLVM's pass for ThreadSanitizer calls in place of each atomic operation. All orderings are treated as `SeqCst`.
+//! What LLVM's pass for ThreadSanitizer calls in place of each atomic operation. The real operation is always `SeqCst`, and the
+//! engine is told the ordering that the program has asked for.
 //!
 //! Each function has the contract of the operation that it replaces. It takes a raw pointer, because another thread may
 //! free an `Arc` before the call that has counted it down returns.
 //!
 //! The command also compiles this file into the model's hooks (`cargo-delay/src/model/watch/hooks.rs`). So it uses nothing but
-//! `core` and its parent's `on_atomic`.
+//! `core` and its parent's functions.
 
-use super::on_atomic;
+use super::{on_atomic, on_compiler_fence, on_fence};
 use core::{
     cell::UnsafeCell,
     sync::atomic::{AtomicU8, AtomicU16, AtomicU32, AtomicU64, Ordering, Ordering::SeqCst, fence},
@@ -26,22 +27,18 @@ pub(crate) enum Verb {
     Update,
 }
 
-/// Hands an operation to the engine, which performs it once. It is `Err` for a compare-and-swap that fails.
-#[inline(always)]
-#[expect(clippy::inline_always, reason = "the engines count frames")]
-fn hook<T: Copy + Default + Into<u128>>(
-    address: usize,
-    verb: Verb,
-    peek: impl Fn() -> T,
-    operation: impl Fn() -> Result<T, T>,
-) -> T {
-    let mut result = Ok(T::default());
-    let perform = || {
-        result = operation();
-        result.is_ok()
-    };
-    on_atomic(address, verb, peek, perform);
-    result.unwrap_or_else(|found| found)
+/// Hands an operation to an `engine`, which performs it once or returns an older value in its place. The operation is `Err` for a
+/// compare-and-swap that fails. The `orderings` are LLVM's numbers for success and for failure.
+macro_rules! hook {
+    ($engine:path, $at:ident, $verb:expr, $orderings:expr, $operation:expr) => {{
+        let mut result = Ok(0);
+        let perform = || {
+            result = $operation;
+            result.is_ok()
+        };
+        let stale = $engine($at.expose_provenance(), $verb, $orderings, || (*$at).load(SeqCst), perform);
+        stale.unwrap_or(result.unwrap_or_else(|found| found))
+    }};
 }
 
 macro_rules! atomics {
@@ -51,20 +48,30 @@ macro_rules! atomics {
         atomics!(@hook $bits $word $type, "store", |word, value| Verb::Store, Ok((*word).swap(value, SeqCst)));
         atomics!(@hook $bits $word $type, "exchange", |word, value| Verb::Swap(value.into()), Ok((*word).swap(value, SeqCst)));
         atomics!(@hook $bits $word $type, "compare_exchange_val",
-            |word, old, new| Verb::CompareExchange(old.into()), (*word).compare_exchange(old, new, SeqCst, SeqCst));
+            |word, old, new| Verb::CompareExchange(old.into()), (*word).compare_exchange(old, new, SeqCst, SeqCst), failure);
         atomics!(@updates $bits $word $type: fetch_sub Subtract, fetch_add Update, fetch_and Update, fetch_or Update,
             fetch_xor Update, fetch_nand Update);
     )*};
     (@updates $bits:literal $word:ident $type:ty: $($method:ident $verb:ident),*) => {$(
         atomics!(@hook $bits $word $type, stringify!($method), |word, value| Verb::$verb, Ok((*word).$method(value, SeqCst)));
     )*};
-    (@hook $bits:literal $word:ident $type:ty, $name:expr, |$at:ident $(, $operand:ident)*| $verb:expr, $operation:expr) => {
+    (@hook $bits:literal $word:ident $type:ty, $name:expr, |$at:ident $(, $operand:ident)*| $verb:expr, $operation:expr $(, $failure:ident)?) => {
         const _: () = {
             /// # Safety
             /// The pointer is valid for the atomic operation that this call replaces.
             #[unsafe(export_name = concat!("__tsan_atomic", $bits, "_", $name))]
-            unsafe extern "C-unwind" fn __tsan_atomic($at: *const $word $(, $operand: $type)*) -> $type {
-                hook($at.expose_provenance(), $verb, || (*$at).load(SeqCst), || $operation)
+            unsafe extern "C-unwind" fn __tsan_atomic($at: *const $word $(, $operand: $type)*, ordering: i32 $(, $failure: i32)?) -> $type {
+                hook!(on_atomic, $at, $verb, [ordering, (ordering $(, $failure)?, ordering).1], $operation)
+            }
+
+            /// A build for `--check-memory` has hooks in std's compiled code too, under these names.
+            ///
+            /// # Safety
+            /// As above.
+            #[cfg(feature = "simulator")]
+            #[unsafe(export_name = concat!("__wrap___tsan_atomic", $bits, "_", $name))]
+            unsafe extern "C-unwind" fn in_std($at: *const $word $(, $operand: $type)*, ordering: i32 $(, $failure: i32)?) -> $type {
+                hook!(super::on_atomic_in_std, $at, $verb, [ordering, (ordering $(, $failure)?, ordering).1], $operation)
             }
         };
     };
@@ -142,9 +149,12 @@ impl AtomicU128 {
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn __tsan_atomic_thread_fence(_: i32) {
+extern "C" fn __tsan_atomic_thread_fence(ordering: i32) {
     fence(SeqCst);
+    on_fence(ordering);
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn __tsan_atomic_signal_fence(_: i32) {}
+extern "C" fn __tsan_atomic_signal_fence(ordering: i32) {
+    on_compiler_fence(ordering);
+}

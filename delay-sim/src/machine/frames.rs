@@ -1,7 +1,7 @@
 //! Finds who has called an operation, by the frame pointers on the stack.
 
-use super::stack::return_addresses;
-use crate::wire::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, mix};
+use super::stack::{return_addresses, return_addresses_from};
+use crate::wire::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, UNSAFE, mix};
 use libc::c_void;
 use std::{
     cell::Cell,
@@ -16,8 +16,8 @@ use std::{
 /// The address of the executable, and whose code each part of it is.
 static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
 
-/// For the same parts, whether they have the mark [`HOUSEKEEPING`].
-static IS_HOUSEKEEPING: OnceLock<Vec<bool>> = OnceLock::new();
+/// The bytes of the map for the same parts, with marks such as [`HOUSEKEEPING`].
+static MARKS: OnceLock<Vec<u8>> = OnceLock::new();
 const FRAMES_MAX: usize = 256;
 
 /// The execution needs no stacks, so each walk finds an empty one.
@@ -48,6 +48,19 @@ pub(crate) struct Call {
     pub(crate) is_logging: bool,
 }
 
+impl Call {
+    /// Whether the program uses an atomic itself, and not through a lock, a channel or a logger. In optimised code the method is inlined.
+    pub(crate) fn is_on_bare_atomic(self) -> bool {
+        let Self { site, purpose, is_logging } = self;
+        site.caller != 0 && purpose.is_none() && !is_logging && (site.callee == 0 || has_mark(site.callee, ATOMIC))
+    }
+
+    /// Whether the caller may be part of an unsafe abstraction.
+    pub(crate) fn may_be_unsafe(self) -> bool {
+        has_mark(self.site.caller, UNSAFE)
+    }
+}
+
 pub(crate) fn set_map(map: Vec<u8>) {
     /// # Safety
     /// `info` can be read, and `start` points to a `usize`.
@@ -58,8 +71,12 @@ pub(crate) fn set_map(map: Vec<u8>) {
     let mut start = 0_usize;
     // SAFETY: `first` writes a value of this type. The first object is the executable.
     unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut start).cast()) };
-    IS_HOUSEKEEPING.get_or_init(|| map.iter().map(|code| code & HOUSEKEEPING != 0).collect());
-    MAP.get_or_init(|| (start, map.into_iter().map(Code::of).collect()));
+    MAP.get_or_init(|| (start, map.iter().copied().map(Code::of).collect()));
+    MARKS.get_or_init(|| map);
+}
+
+fn has_mark(address: u32, mark: u8) -> bool {
+    MARKS.get().and_then(|marks| marks.get(address as usize / CODE_BYTES)).is_some_and(|marks| marks & mark != 0)
 }
 
 /// From now on, only [`panicking`] looks at the stack.
@@ -160,6 +177,30 @@ pub(crate) fn panicking_stack() -> Addresses {
     stack_of(callers().skip_while(|(_, code)| *code < Code::Crate))
 }
 
+/// The site and the stack of the present call, also in a table of waiting threads.
+pub(crate) fn place() -> (Site, Addresses) {
+    place_of(callers())
+}
+
+/// The same for the `instruction` at which a signal has interrupted this thread, with the `frame` pointer that the thread had there.
+pub(crate) fn interrupted_place(instruction: usize, frame: usize) -> (Site, Addresses) {
+    let (top, base) = STACK.get();
+    // SAFETY: it is this thread's stack.
+    let callers = unsafe { return_addresses_from(frame, top..base) };
+    // A panic that aborts passes through libtest's hook, which counts as the runtime.
+    let frames = classified([instruction + 1].into_iter().chain(callers));
+    place_of(frames.skip_while(|(_, code)| matches!(code, Code::Glue | Code::Runtime)))
+}
+
+fn place_of(callers: impl Iterator<Item = (u32, Code)> + Clone) -> (Site, Addresses) {
+    let program = callers.clone().take_while(|(_, code)| *code != Code::Runtime);
+    let first =
+        |is_wanted: fn(Code) -> bool| program.clone().find(|(_, code)| is_wanted(*code)).map(|(address, _)| address);
+    let caller = first(|code| code >= Code::Crate).or_else(|| first(|code| code == Code::Drop));
+    let site = Site { callee: 0, caller: caller.unwrap_or(0), own: first(|code| code == Code::Own).unwrap_or(0) };
+    (site, stack_of(callers))
+}
+
 /// Keeps glue only where the user's code calls it, as with `thread::scope`.
 fn stack_of(callers: impl Iterator<Item = (u32, Code)>) -> Addresses {
     let (mut stack, mut callers) = (Vec::new(), callers.peekable());
@@ -203,8 +244,7 @@ pub(crate) fn is_in_drop() -> bool {
 
 /// Whether the present operation is on the memory of tokio's runtime.
 pub(crate) fn is_housekeeping() -> bool {
-    let marks = IS_HOUSEKEEPING.get().map_or(&[][..], Vec::as_slice);
-    callers().take_while(|(_, code)| *code < Code::Crate).any(|(address, _)| marks[address as usize / CODE_BYTES])
+    callers().take_while(|(_, code)| *code < Code::Crate).any(|(address, _)| has_mark(address, HOUSEKEEPING))
 }
 
 /// Whether the user's code or another crate has led to the present call, and not the runtime alone.

@@ -13,12 +13,24 @@ use core::{arch::asm, iter, ops::Range, ptr};
 // The frame has to outlive the walk.
 #[inline(always)]
 pub(crate) unsafe fn return_addresses(stack: Range<usize>) -> impl Iterator<Item = usize> + Clone {
-    const FRAME_BYTES: usize = size_of::<[usize; 2]>();
-    let mut frame: usize;
+    let frame: usize;
     #[cfg(target_arch = "x86_64")]
     asm!("mov {}, rbp", out(reg) frame, options(nomem, nostack));
     #[cfg(target_arch = "aarch64")]
     asm!("mov {}, x29", out(reg) frame, options(nomem, nostack));
+    return_addresses_from(frame, stack)
+}
+
+/// The same from any frame pointer, such as that of the code which a signal has interrupted.
+///
+/// # Safety
+/// `stack` is empty or a stack that can be read.
+#[inline(always)]
+pub(crate) unsafe fn return_addresses_from(
+    mut frame: usize,
+    stack: Range<usize>,
+) -> impl Iterator<Item = usize> + Clone {
+    const FRAME_BYTES: usize = size_of::<[usize; 2]>();
     let (mut lowest, limit) = (stack.start, stack.end.saturating_sub(FRAME_BYTES - 1));
     iter::from_fn(move || {
         (frame >= lowest && frame < limit && frame.is_multiple_of(8)).then(|| {

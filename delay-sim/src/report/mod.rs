@@ -13,7 +13,7 @@ use crate::{
         log::{ENTRIES_MAX, Entry},
     },
     scheduler::Scheduler,
-    wire::{Event, Fact, Kind, Reply, Totals, mix},
+    wire::{Event, Fact, Kind, Reply, ServerExchange, Totals, mix},
 };
 use offers::Offers;
 
@@ -115,15 +115,21 @@ fn events(scheduler: &mut Scheduler, devices: &Devices) -> Vec<Reply> {
     }
     let Scheduler { history: History { log, origins, .. }, processes, .. } = scheduler;
     let local_tasks = origins.local_task_names(&processes.iter().map(|it| it.name.as_str()).collect());
-    let event = |(index, entry): (usize, &Entry)| {
+    let event = |entry: &Entry, text: Option<&String>, exchange: Option<&ServerExchange>| {
         let &Entry { kind, step, nth, label, visit, site, address, origin, .. } = entry;
         let process = processes[entry.process as usize].name.clone();
         let task = origin.local_task.checked_sub(1).map_or(&process, |task| &local_tasks[task as usize]).clone();
-        let (text, stack) = (log.texts.get(&index).cloned().unwrap_or_default(), origin.stack);
-        let exchange = log.exchanges.get(&index).cloned().unwrap_or_default();
+        let (text, exchange, stack) =
+            (text.cloned().unwrap_or_default(), exchange.cloned().unwrap_or_default(), origin.stack);
         Event { kind, step, process, task, nth, label, visit, site, address, stack, exchange, text }
     };
-    let mut events: Vec<Event> = log.entries.iter().enumerate().map(event).collect();
+    let logged = |(index, entry)| event(entry, log.texts.get(&index), log.exchanges.get(&index));
+    let mut events: Vec<Event> = log.entries.iter().enumerate().map(logged).collect();
     devices.handlers.rename(&log.entries, &mut events);
+    let mut evidence = Vec::from_iter(&log.evidence);
+    evidence.sort_by_key(|(position, ..)| *position);
+    for (position, entry, text) in evidence.into_iter().rev().filter(|(position, ..)| *position <= log.entries.len()) {
+        events.insert(*position, event(entry, Some(text), None));
+    }
     origins.stacks().chain(events.into_iter().map(Reply::Event)).collect()
 }

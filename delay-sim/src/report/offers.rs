@@ -141,7 +141,10 @@ impl Offers<'_> {
                 *polls = CANCELLATION_PLACES.min(*polls + 1);
                 *place = mix(*place, *polls);
             }
-            let after = (entry.hides_more && racing.step).then(|| (entry.place_after(), CRATE, true));
+            let is_followed = (entry.hides_more || entry.may_guard_memory) && racing.step;
+            // Dependencies have many atomics, so only samples try a delay after each.
+            let weight = if entry.hides_more || entry.site.is_direct() { CRATE } else { WITHIN_CALL };
+            let after = is_followed.then(|| (entry.place_after(), weight, true));
             let is_open = entry.alternatives > 0 && (entry.kind != Kind::Choice || entry.step > self.last_deviation);
             let relevance = if is_open { self.relevance(entry, racing) } else { Relevance::Dependency };
             for (place, weight, is_after) in before.into_iter().chain(after).filter(|_| is_open) {

@@ -15,7 +15,8 @@ const QUICK_STEPS: u32 = 200_000;
 pub(crate) struct Clock {
     now: u64,
     busy_steps: u32,
-    has_jumped: bool,
+    /// How often all processes have waited for a timer.
+    pub(crate) jumps: u32,
     /// While a test builds its runtime, so that tokio's ticks fall on whole milliseconds.
     pub(crate) is_held: bool,
 }
@@ -31,7 +32,7 @@ impl Clock {
 
     /// Whether all processes have lately waited for a timer.
     pub(super) fn is_ticking(&self) -> bool {
-        self.has_jumped && self.busy_steps < QUICK_STEPS
+        self.jumps > 0 && self.busy_steps < QUICK_STEPS
     }
 
     /// A step is taken. One that `is_instant` takes time only in a program that stays busy.
@@ -57,7 +58,7 @@ impl Clock {
     }
 
     pub(crate) fn jump_to(&mut self, time: u64) {
-        self.has_jumped = true;
+        self.jumps = self.jumps.saturating_add(1);
         (self.now, self.busy_steps) = (self.now.max(time.min(NEVER)), 0);
     }
 }

@@ -7,7 +7,7 @@
 //! Three more deviations are offered only where they help:
 //!
 //! - std's compiled code has no steps. So where an operation is followed by a futex, as before `Condvar::wait`, the
-//!   delay can come *after* the operation.
+//!   delay can come *after* the operation. The same holds for an atomic in unsafe code, because plain accesses have no steps either.
 //! - Where several processes of one kind pass one line, a delay can hold *all* of them there, since otherwise the next
 //!   one would do the same.
 //! - At a line of the user's code, a task can let its rival pass *each time*, which uses up retries.

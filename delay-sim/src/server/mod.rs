@@ -13,7 +13,7 @@ mod watch;
 
 use crate::{
     access::{ACCESS_ENV, Access, CONFINED_ENV},
-    calls::{confined, wrap},
+    calls::{allocator, confined, wrap},
     history::labels::Functions,
     journal::{JOURNAL_ENV, record::Directories},
     machine::{frames, gates, heap, processors, snapshot},
@@ -50,6 +50,7 @@ static START: unsafe extern "C" fn(i32, *const *const c_char) = start;
 /// # Safety
 /// `arguments` is the `argv` of the process. No other thread uses the environment, which is assumed before `main`.
 unsafe extern "C" fn start(_: i32, arguments: *const *const c_char) {
+    allocator::prepare();
     let Some(map) = env::var_os(MAP_ENV) else { return };
     let result = match env::var_os(PRELOAD_ENV) {
         None => start_anew(arguments),

@@ -1,7 +1,26 @@
 //! The handler of the signals that end an execution, and of the trap that simulates the processor's counter.
 
-use crate::{machine::frames, real::driver, scheduler::node_clock::NodeClock, turns::Sim, wire::Fact};
+use crate::{
+    machine::frames,
+    memory::{self, quarantine::POISON},
+    real::driver,
+    scheduler::node_clock::NodeClock,
+    turns::Sim,
+    wire::{Fact, Rule},
+};
 use std::{mem, ptr};
+
+/// The signals that end an execution, each with the words of a report.
+const FATAL_SIGNALS: [(i32, &str); 5] = [
+    (libc::SIGABRT, "aborts (SIGABRT)"),
+    (libc::SIGSEGV, "accesses invalid memory (SIGSEGV)"),
+    (libc::SIGBUS, "accesses invalid memory (SIGBUS)"),
+    (libc::SIGILL, "executes an illegal instruction (SIGILL)"),
+    (libc::SIGFPE, "has an arithmetic exception (SIGFPE)"),
+];
+
+/// A register that is this close to the poison of freed memory is taken for a pointer from there, plus the offset of a field.
+const POISON_OFFSET_MAX: u64 = 1 << 16;
 
 /// A reading of the processor's counter takes up to this many nanoseconds. aws-lc gathers entropy from such jitter, and aborts
 /// if there is none.
@@ -14,8 +33,6 @@ const COUNTER_JITTER: u64 = 64;
 /// `context` is that of a fault, so the instruction at which it has stopped can be read.
 #[cfg(target_arch = "x86_64")]
 unsafe fn answer_counter(context: &mut libc::ucontext_t) -> bool {
-    use crate::wire::Rule;
-
     let registers = &mut context.uc_mcontext.gregs;
     let code = registers[libc::REG_RIP as usize] as *const u8;
     let is_there = |bytes: &&[u8]| bytes.iter().enumerate().all(|(at, byte)| *code.add(at) == *byte);
@@ -42,6 +59,30 @@ unsafe fn answer_counter(_: &mut libc::ucontext_t) -> bool {
     false
 }
 
+/// The instruction pointer, the frame pointer and the general registers of the interrupted code.
+#[cfg(target_arch = "x86_64")]
+fn registers(context: &libc::ucontext_t) -> (usize, usize, Vec<u64>) {
+    let all = context.uc_mcontext.gregs.map(|value| value as u64);
+    (all[libc::REG_RIP as usize] as usize, all[libc::REG_RBP as usize] as usize, all.into())
+}
+
+#[cfg(target_arch = "aarch64")]
+fn registers(context: &libc::ucontext_t) -> (usize, usize, Vec<u64>) {
+    (context.uc_mcontext.pc as usize, context.uc_mcontext.regs[29] as usize, context.uc_mcontext.regs.into())
+}
+
+/// Adds the thread and the place of a fatal `signal` to the events.
+fn note_signal(sim: &mut Sim, signal: i32, context: &libc::ucontext_t) {
+    let (instruction, frame, registers) = registers(context);
+    let (site, stack) = frames::interrupted_place(instruction, frame);
+    let words = FATAL_SIGNALS.iter().find(|(known, _)| *known == signal).map_or("", |(_, words)| words);
+    let has_poison = registers.iter().any(|value| value.abs_diff(u64::from_ne_bytes([POISON; 8])) < POISON_OFFSET_MAX);
+    let cause = if has_poison && signal != libc::SIGABRT { ", after it has read freed memory" } else { "" };
+    // glibc has no frame pointers, so the stack of an abort may be lost. The thread's last step is then the best that is known.
+    let site = if site.caller == 0 { sim.scheduler.me().site } else { site };
+    memory::note_fatal(sim.scheduler, site, stack, &format!("{words}{cause}"));
+}
+
 /// Has an execution answer before it dies. std installs no handler of its own beside these.
 pub(super) fn catch() {
     // SAFETY: zeros are a valid action, and the handler has the signature for `SA_SIGINFO`.
@@ -49,7 +90,7 @@ pub(super) fn catch() {
         let mut action: libc::sigaction = mem::zeroed();
         action.sa_sigaction = handle as *const () as usize;
         action.sa_flags = libc::SA_SIGINFO | libc::SA_ONSTACK;
-        for signal in [libc::SIGABRT, libc::SIGSEGV, libc::SIGBUS] {
+        for signal in FATAL_SIGNALS.map(|(signal, _)| signal) {
             libc::sigaction(signal, &raw const action, ptr::null_mut());
         }
     }
@@ -62,11 +103,15 @@ unsafe extern "C" fn handle(signal: i32, info: *mut libc::siginfo_t, context: *m
     if signal == libc::SIGSEGV && (*info).si_code == libc::SI_KERNEL && answer_counter(&mut *context) {
         return;
     }
-    if signal != libc::SIGABRT && frames::is_guard((*info).si_addr().addr()) {
+    let is_overflow = signal != libc::SIGABRT && frames::is_guard((*info).si_addr().addr());
+    if is_overflow {
         let name = Sim::enter().map(|sim| sim.scheduler.me().name.clone());
         driver::tell(Fact::Overflow, name.as_deref().unwrap_or("a thread"));
     }
     if let Some(mut sim) = Sim::enter() {
+        if !is_overflow && sim.scheduler.follows(Rule::FreedMemory) {
+            note_signal(&mut sim, signal, &*context);
+        }
         sim.answer();
     }
     libc::signal(signal, libc::SIG_DFL);

@@ -14,6 +14,7 @@ pub(crate) mod callers;
 pub(crate) mod crashes;
 pub(crate) mod files;
 pub(crate) mod incident;
+pub(crate) mod memory;
 mod steps;
 mod waits;
 mod workers;
@@ -27,6 +28,7 @@ use crate::{
         frames,
         gates::Gate,
     },
+    memory::Memory,
     real::{driver, epochs::Epochs, files::Files, output::Output, outside::Outside},
     scheduler::{Scheduler, ShortTurn},
     wire::Fact,
@@ -50,6 +52,7 @@ thread_local! {
 struct State {
     scheduler: Scheduler,
     devices: Devices,
+    memory: Memory,
     files: Files,
     outside: Outside,
     epochs: Epochs,
@@ -61,6 +64,7 @@ struct State {
 pub(crate) struct Sim {
     pub(crate) scheduler: &'static mut Scheduler,
     pub(crate) devices: &'static mut Devices,
+    pub(crate) memory: &'static mut Memory,
     pub(crate) files: &'static mut Files,
     pub(crate) outside: &'static mut Outside,
     pub(crate) epochs: &'static mut Epochs,
@@ -86,6 +90,7 @@ impl Sim {
         }
         let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
+            memory: Memory::new(&scheduler, memory::thread_key(gate), frames::place),
             files: Files::new(&schedule.settings),
             epochs: Epochs::new(schedule, &access),
             outside: Outside::new(access, *limits),
@@ -93,6 +98,7 @@ impl Sim {
             threads: Threads::new(gate),
             scheduler,
         });
+        memory::announce_checks(&state.memory);
         STATE.store(Box::into_raw(state), Ordering::Relaxed);
         GATE.set(Some(gate));
         counter::trap();
@@ -112,9 +118,9 @@ impl Sim {
     #[inline]
     pub(crate) unsafe fn join(gate: &'static Gate) -> Self {
         // SAFETY: the state exists once there is a gate, and the caller is its only user.
-        let State { scheduler, devices, files, outside, epochs, output, threads } =
+        let State { scheduler, devices, memory, files, outside, epochs, output, threads } =
             unsafe { &mut *STATE.load(Ordering::Relaxed) };
-        Self { scheduler, devices, files, outside, epochs, output, threads, gate, is_forked: false }
+        Self { scheduler, devices, memory, files, outside, epochs, output, threads, gate, is_forked: false }
     }
 
     /// Replaces the references to the state, which other code has used in the meantime.
@@ -149,6 +155,7 @@ impl Sim {
         let process = self.next_process();
         let next = self.threads.gate_of(self.scheduler, &self.devices.tasks.workers, process);
         if !ptr::eq(next, self.gate) {
+            self.memory.switch_to(memory::thread_key(next));
             self.gate.hand_over(next);
             self.rejoin();
         }

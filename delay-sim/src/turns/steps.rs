@@ -31,6 +31,7 @@ impl Sim {
         let site = if self.scheduler.finds_overlaps() { frames::site() } else { Site::default() };
         // One word stands for all sockets, so it says nothing about those that libraries keep to themselves.
         let line = if address == SOCKETS && !site.is_direct() { 0 } else { self.overlapping_line(site) };
+        self.memory.synchronise(address);
         if address == FILES {
             self.devices.children.may_race_with_child(self.scheduler);
         }

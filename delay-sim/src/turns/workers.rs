@@ -53,7 +53,9 @@ impl Threads {
             let runtime = scheduler.processes[process].job.map_or(0, |job| job.runtime);
             let idle = self.idle_workers.entry(runtime).or_default();
             // One explorer changes workers for each poll, which shows thread-locals that are kept across an await.
-            let changes_worker = scheduler.schedule.settings.explorer == Explorer::Prr;
+            // The checks of memory do so too, because two polls on one worker never race.
+            let settings = &scheduler.schedule.settings;
+            let changes_worker = settings.explorer == Explorer::Prr || settings.checks_memory();
             let is_last = idle.len() == 1 && workers.borrows_threads(runtime);
             let from_end = if changes_worker && !is_last { 2 } else { 1 };
             idle.len().checked_sub(from_end).map_or_else(|| start_worker(self.stacks[&runtime]), |at| idle.remove(at))
@@ -83,6 +85,8 @@ impl Sim {
         self.resume();
         let job = self.devices.tasks.begin_poll(self.scheduler);
         let (job, polls) = job.expect("a process without a thread is a task with a job");
+        // tokio's queues would order the poll after the wake-up that has scheduled it.
+        self.memory.acquire(job.data);
         // SAFETY: tokio's hook has made the function and its data for each other, and a job is taken once.
         self.as_program(|| unsafe { (job.run)(job.data, polls) });
         self.threads.gates.remove(&self.scheduler.current);
@@ -103,6 +107,7 @@ impl Sim {
         while self.scheduler.current != process {
             self.poll_task();
         }
+        self.memory.acquire_all();
         self.resume();
     }
 }

@@ -9,6 +9,12 @@ pub const CODE_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 4 };
 /// In the file of [`MAP_ENV`](super::MAP_ENV), this bit marks the code with which tokio's runtime keeps track of tasks, timers and sockets.
 pub const HOUSEKEEPING: u8 = 0x80;
 
+/// This bit marks the methods of std's atomic types.
+pub const ATOMIC: u8 = 0x40;
+
+/// This bit marks the code that may belong to an unsafe abstraction: all dependencies, and the workspace if it has `unsafe` code.
+pub const UNSAFE: u8 = 0x20;
+
 /// Whose code a function is. Of a type and a trait, the later variant wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Code {
@@ -51,7 +57,7 @@ impl Code {
 
     /// Reads a byte of the file of [`MAP_ENV`](super::MAP_ENV).
     pub fn of(byte: u8) -> Self {
-        Self::ALL[usize::from(byte & !HOUSEKEEPING)]
+        Self::ALL[usize::from(byte & !(HOUSEKEEPING | ATOMIC | UNSAFE))]
     }
 }
 

@@ -112,6 +112,16 @@ named! {
         Panic = "panic",
         /// With the name of the task or thread.
         Overflow = "overflow",
+        /// With the [`Culprit`](super::Culprit) of its first data race.
+        DataRace = "data-race",
+        /// It has ended at a use of freed memory, or at a second free. With the [`Culprit`](super::Culprit).
+        UsesFreedMemory = "uses-freed-memory",
+        /// An atomic load has returned an older value than the newest one.
+        ReadsStale = "reads-stale",
+        /// The workspace's code has used an atomic with another ordering than `SeqCst`, beside other threads or tasks.
+        HasWeakAtomics = "has-weak-atomics",
+        /// The program does not get its memory from `malloc`, so all checks of memory are off.
+        HasOtherAllocator = "has-other-allocator",
         /// It has had its real time.
         TimedOut = "timed-out",
         /// It has passed its limit on memory.

@@ -9,6 +9,7 @@ mod hash;
 pub mod hook;
 mod incident;
 mod library;
+mod memory;
 mod reply;
 pub mod revision;
 mod schedule;
@@ -16,12 +17,13 @@ mod settings;
 mod stream;
 mod timeline;
 
-pub use code::{Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site};
+pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, UNSAFE};
 pub use control::{Control, Script};
 pub use facts::{AllowedFault, Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};
 pub use library::LibraryHook;
+pub use memory::Culprit;
 pub use reply::{
     Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, ServerExchange, Taken, Totals,
     WITHIN_CALL,

@@ -96,6 +96,14 @@ named! {
         Exits = "exits",
         /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
         Waits = "waits",
+        /// A thread gets a fatal signal, or uses freed memory. The text of this and the next three kinds is a sentence without its subject.
+        Fatal = "fatal",
+        /// One of the two accesses of a data race, or the free that a use after free has followed.
+        Conflict = "conflict",
+        /// An atomic operation that would prevent the data race if it had a stronger ordering.
+        WeakOrdering = "weak-ordering",
+        /// The store that a stale read has missed.
+        MissedStore = "missed-store",
     }
 }
 
@@ -103,6 +111,11 @@ impl Kind {
     /// Whether it is a step that touches an address.
     pub fn is_operation(self) -> bool {
         matches!(self, Self::Read | Self::Count | Self::Write)
+    }
+
+    /// Whether the checks for unsafe code have added the event, to explain a failure.
+    pub fn is_evidence(self) -> bool {
+        matches!(self, Self::Fatal | Self::Conflict | Self::WeakOrdering | Self::MissedStore)
     }
 
     /// Whether only a narrated execution has such events.
@@ -119,6 +132,7 @@ named! {
         ShortIo = "short transfer",
         Yield = "forced yield",
         Cancellation = "cancellation",
+        StaleRead = "stale read",
         Delay = "delay",
     }
 }

@@ -95,6 +95,9 @@ pub enum Rule {
     IncidentsWithoutStacks,
     /// In an incident, the eventfd that wakes a runtime is simulated. In older traces it is real, so epoll reports it first.
     SimulatedWakers,
+    /// Freed memory is poisoned and not reused at once, and a fatal signal has a thread and a place. In older traces the allocator
+    /// reuses a block at once, and the title of a failure has only the number of its signal.
+    FreedMemory,
 }
 
 impl Rule {
@@ -128,7 +131,8 @@ impl Rule {
             | Self::WholeNodes
             | Self::Lookups
             | Self::IncidentsWithoutStacks
-            | Self::SimulatedWakers => 6,
+            | Self::SimulatedWakers
+            | Self::FreedMemory => 6,
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::{
     hash::mix_bytes,
     incident::{Draw, Incident, Injection},
+    memory::Culprit,
     revision::Rule,
     settings::{Settings, Switch},
 };
@@ -17,7 +18,7 @@ pub mod delay {
     pub const LONG: u32 = 1;
     pub const ONE_TURN: u32 = 2;
     pub const PAST_TIMER: u32 = 3;
-    /// As [`LONG`], but after the operation: what comes next is in code that has no steps.
+    /// As [`LONG`], but after the operation: what comes next is a plain access, or other code that has no steps.
     pub const AFTER: u32 = 4;
     /// As [`LONG`], and for each other task that comes to the same call.
     pub const ALL: u32 = 5;
@@ -117,6 +118,8 @@ record! {
         probe: u64,
         /// Asks the simulator to pause at `explore_from_here`, and to fork from there for each following request (`server/start.rs`).
         keeps_start: bool,
+        /// The access whose stack a narrated execution has to record, because an earlier run of the schedule has blamed that access.
+        watched: Culprit,
     }
 }
 

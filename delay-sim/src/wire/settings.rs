@@ -85,6 +85,10 @@ named! {
         NoExcuses = "no-excuses",
         /// A random incident has no outage, unless the test states the limits of those.
         NoOutages = "no-outages",
+        /// Plain accesses are checked for data races. This needs a build for `--check-memory`.
+        DataRaces = "data-races",
+        /// An atomic load may return an older value, where its ordering allows that. This needs the same build.
+        StaleReads = "stale-reads",
     }
 }
 
@@ -141,6 +145,11 @@ impl Settings {
     #[must_use]
     pub fn without(&self, switch: Switch) -> Self {
         Self { switches: self.switches.iter().copied().filter(|it| *it != switch).collect(), ..self.clone() }
+    }
+
+    /// Whether a schedule with these settings needs a build for `--check-memory`.
+    pub fn checks_memory(&self) -> bool {
+        self.has(Switch::DataRaces) || self.has(Switch::StaleReads)
     }
 
     /// Whether a task may be late, in either way.

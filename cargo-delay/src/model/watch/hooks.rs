@@ -52,13 +52,17 @@ fn coverage_counters() -> Range<usize> {
     (&raw const __start___llvm_prf_cnts).addr()..(&raw const __stop___llvm_prf_cnts).addr()
 }
 
+// The model treats every operation as `SeqCst`, so it ignores orderings and fences, and never returns an older value.
+fn on_fence(_: i32) {}
+fn on_compiler_fence(_: i32) {}
+
 #[inline(always)]
-fn on_atomic<T: Into<u128>>(address: usize, verb: Verb, peek: impl Fn() -> T, mut perform: impl FnMut() -> bool) {
+fn on_atomic<T: Into<u128>>(address: usize, verb: Verb, _: [i32; 2], peek: impl Fn() -> T, mut perform: impl FnMut() -> bool) -> Option<T> {
     // SAFETY: it is null, or was such a function.
     let on_access = unsafe { mem::transmute::<*mut (), Option<OnAccess>>(ON_ACCESS.load(Relaxed)) };
     let Some(on_access) = on_access.filter(|_| !coverage_counters().contains(&address)) else {
         perform();
-        return;
+        return None;
     };
     let kind = match verb {
         Verb::Load => 0,
@@ -70,6 +74,7 @@ fn on_atomic<T: Into<u128>>(address: usize, verb: Verb, peek: impl Fn() -> T, mu
     let fold = |value: u128| value as u64 ^ ((value >> 64) as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     // SAFETY: each caller stands for an atomic operation on a `T` at this address.
     unsafe { on_access(address, size_of::<T>(), kind, &|| fold(peek().into()), &mut perform) };
+    None
 }
 
 // std's `Debug` for atomics is compiled already, and reads without a hook. Only the compiler knows its symbol.
@@ -82,7 +87,7 @@ macro_rules! shown {
 
             fn __tsan_atomic_show(word: &$word, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 let mut value = word.load(SeqCst);
-                on_atomic(word.as_ptr().expose_provenance(), Verb::Load, || word.load(SeqCst) as u64, || {
+                on_atomic(word.as_ptr().expose_provenance(), Verb::Load, [0; 2], || word.load(SeqCst) as u64, || {
                     value = word.load(SeqCst);
                     true
                 });

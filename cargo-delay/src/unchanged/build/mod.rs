@@ -5,6 +5,7 @@ mod dep_info;
 pub(super) mod fast;
 mod libraries;
 pub(crate) mod lockfile;
+pub(super) mod memory;
 mod optimise;
 mod patch;
 mod probe;
@@ -30,6 +31,8 @@ pub(super) struct Built {
     pub(super) optimised: Optimised,
     /// The names of all libraries in the build.
     pub(super) libraries: Vec<String>,
+    /// In a build for `--check-memory`: whether std has its hooks, or else why not.
+    pub(super) memory_hooks: Option<Result<(), String>>,
 }
 
 pub(super) fn build(
@@ -48,8 +51,12 @@ pub(super) fn build(
     let wrapped @ Wrapped { directory, toolchain, .. } = &Wrapped::lock(workspace, ".tokio", DIRECTORY_ENV, stamp)?;
     let moved_lockfile = workspace.config.lockfile.clone().filter(|_| toolchain.can_move_lockfile());
     let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, directory, arguments)?;
+    let memory_hooks = arguments.checks_memory.then(|| memory::prepare_std(directory, &workspace.config, toolchain));
     let cargo = |arguments: &CargoArgs| {
         let mut command = wrapped.cargo(packages, arguments, output);
+        if memory_hooks == Some(Ok(())) {
+            command.arg(format!("--config=profile.{}.codegen-units={}", arguments.profile(), memory::MARKER));
+        }
         command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
         command.envs(libraries::variables());
         let hot = Optimised::read(optimise::list(directory)).crates;
@@ -82,5 +89,6 @@ pub(super) fn build(
         replaced_tokio: lockfile.replaced_tokio.clone(),
         optimised,
         libraries: products.libraries.into_keys().collect(),
+        memory_hooks,
     })
 }

@@ -6,7 +6,7 @@ use crate::{
     unchanged::{code_map, own_code::OwnCode},
 };
 use delay_sim::wire::{
-    FUNCTIONS_EXTENSION, ForcedSelect, Kind, Limits, MAP_ENV, OUTPUT_ENV, Pace, Reply, Schedule, Settings,
+    Culprit, FUNCTIONS_EXTENSION, ForcedSelect, Kind, Limits, MAP_ENV, OUTPUT_ENV, Pace, Reply, Schedule, Settings,
 };
 use std::{
     fs,
@@ -39,6 +39,7 @@ const LIMITS: Limits = Limits {
     patience: 0,
     probe: 0,
     keeps_start: false,
+    watched: Culprit::NONE,
 };
 
 fn run(executable: &Path, mut command: Command) -> io::Result<Observed> {

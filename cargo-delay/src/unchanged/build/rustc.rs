@@ -7,7 +7,7 @@ use super::{
     dep_info::{self, Correction},
     fast,
     libraries::{self, Library},
-    optimise, patch,
+    memory, optimise, patch,
 };
 use crate::build::{
     instrument::{HOOKED, READABLE, is_debuggable, required_analysis},
@@ -167,6 +167,10 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let (mut hot_value, mut is_compiled, mut fallback) = (env::var(&hot_variable).ok(), false, None);
     if is_under_test {
         let mut flags = instrument(&mut words, directory);
+        let checks_memory = codegen_option(&words, "codegen-units") == Some(memory::MARKER);
+        if checks_memory {
+            memory::adapt(&mut words, directory);
+        }
         if dep_info.is_some() && links(&words) {
             File::open(directory.join(SIMULATOR_LOCK)).map_or(Ok(()), |lock| lock.lock_shared())?;
         }
@@ -186,6 +190,9 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
                 fallback = optimise::compile(&words, &flags)?.err();
                 is_compiled = fallback.is_none();
             }
+        }
+        if checks_memory {
+            memory::hook_plain_accesses(&words, &mut flags);
         }
         words.extend(flags.into_iter().map(Into::into));
     } else if dep_info.is_some() {

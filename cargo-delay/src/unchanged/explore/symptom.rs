@@ -1,6 +1,6 @@
 //! Finds the statement at which an execution has failed, for the name of its finding.
 
-use super::names::Names;
+use super::{names::Names, story::memory::accessing_functions};
 use crate::suite::job::Job;
 use delay_driver::execution::{Execution, Failure};
 use delay_formats::symptom::{of_message, of_statement};
@@ -13,9 +13,13 @@ pub(super) fn symptom(names: &Names, job: &Job, execution: &Execution, expected:
         Some(caller) => panics().find(|event| event.site.caller == caller),
         None => panics().find(|event| !expected.contains(&event.site.caller)),
     };
-    match (panic, execution.failure()) {
+    match (panic.filter(|_| execution.failure() != Some(Failure::DataRace)), execution.failure()) {
         (Some(panic), _) => of_panic(names, job, execution, panic),
         (None, Some(Failure::Signal(signal))) => format!("signal {signal}"),
+        (None, Some(Failure::DataRace)) => accessing_functions(names, &execution.events),
+        (None, Some(Failure::FreedMemory)) => {
+            format!("freed memory in {}", accessing_functions(names, &execution.events))
+        }
         (None, Some(Failure::Deadlock | Failure::Endless)) => {
             // Other tasks may only be idle.
             let last = execution.events.iter().rfind(|event| event.task == MAIN && event.site.own != 0);

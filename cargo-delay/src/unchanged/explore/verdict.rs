@@ -11,6 +11,7 @@ use delay_driver::{
     execution::Execution,
     minimise::Finding,
     phases,
+    risk::Risk,
     statement::Statement,
     survey::{Stop, Survey},
 };
@@ -47,8 +48,10 @@ impl Session<'_> {
             return Ok(self.inconclusive(NO_TIME));
         }
         self.driver.runner.keep_next_run();
-        let settings =
-            Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
+        let settings = Risk::excluded(
+            Risk::MEMORY.iter().filter(|_| self.job.memory_obstacle.is_some()),
+            &Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? },
+        );
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
@@ -213,6 +216,12 @@ impl Session<'_> {
             self.emitter.send(Event::Accepted { name, is_found });
         }
         statement.add_faults(&self.driver.faults);
+        let wants_checks = policy.settings.parse().is_ok_and(|settings: Settings| settings.checks_memory());
+        statement.add_memory(
+            &survey,
+            self.job.has_unsafe,
+            self.job.memory_obstacle.as_deref().filter(|_| wants_checks),
+        );
         statement.lines.extend(self.name_excused_failures()?);
         statement
             .lines

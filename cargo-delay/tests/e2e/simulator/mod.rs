@@ -9,6 +9,7 @@ mod disk;
 mod exports;
 mod guide;
 mod incidents;
+mod memory;
 mod optimiser;
 mod options;
 mod postgres;

@@ -6,7 +6,7 @@
 //! `RANDOM_PROGRAMS=1000` runs more programs than the default.
 
 use crate::support::{project::Project, simulator::Simulator};
-use delay_sim::wire::{Explorer, ForcedSelect, Limits, Pace, Reply, Schedule, Settings, mix};
+use delay_sim::wire::{Culprit, Explorer, ForcedSelect, Limits, Pace, Reply, Schedule, Settings, mix};
 use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,
@@ -34,6 +34,7 @@ const SEARCHING: Limits = Limits {
     patience: 0,
     probe: 0,
     keeps_start: false,
+    watched: Culprit::NONE,
 };
 
 /// As for a report. The replies hold each event, and the process ends afterwards.

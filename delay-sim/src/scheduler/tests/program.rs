@@ -23,6 +23,7 @@ const LIMITS: Limits = Limits {
     patience: 0,
     probe: 0,
     keeps_start: false,
+    watched: crate::wire::Culprit::NONE,
 };
 
 /// The addresses of three words.

@@ -175,7 +175,9 @@ impl<'a> Reader<'a, '_> {
             Kind::HangsUp => {
                 self.push(event, call, Weight::Cause, &format!("closes connection {}", event.exchange.connection));
             }
-            Kind::Deviation | Kind::Panic => self.push(event, call, Weight::Decision, &event.text),
+            Kind::Deviation | Kind::Panic | Kind::Fatal | Kind::Conflict | Kind::WeakOrdering | Kind::MissedStore => {
+                self.push(event, call, Weight::Decision, &event.text);
+            }
             Kind::Request | Kind::Unanswered | Kind::Note | Kind::Begins => {
                 self.push(event, call, Weight::Direct, &event.text);
             }
@@ -186,7 +188,8 @@ impl<'a> Reader<'a, '_> {
 
     fn push(&mut self, event: &'a Event, call: Rc<Call>, weight: Weight, text: &str) {
         let frames = call.own.clone();
-        let shows_callers = matches!(event.kind, Kind::Deviation | Kind::Starves | Kind::Panic);
+        let shows_callers =
+            matches!(event.kind, Kind::Deviation | Kind::Starves | Kind::Panic) || event.kind.is_evidence();
         let is_placed_exactly =
             shows_callers || matches!(event.kind, Kind::Selects | Kind::Branch) || frames.is_empty();
         let near = self.tasks.get(event.task.as_str()).and_then(|task| task.near.clone()).or(self.last_own.clone());

@@ -8,6 +8,7 @@ mod futures;
 mod handlers;
 mod holders;
 mod lines;
+pub(super) mod memory;
 mod notes;
 mod open_calls;
 mod outcome;
@@ -70,11 +71,15 @@ impl<'a> Story<'a> {
             }
             _ => None,
         };
-        let events = &events[..last.map_or(events.len(), |(at, _)| at + 1)];
+        let end = last.map(|(at, _)| at).or_else(|| memory::failing_event(execution, events));
+        let events = &events[..end.map_or(events.len(), |at| at + 1)];
         let cause = events.iter().find(|event| event.kind == Kind::Panic && !usual.contains(&event.site.caller));
         let last = last.map(|(_, event)| event);
-        let cause =
-            cause.filter(|cause| execution.failure().is_some() && Some(*cause) != last && execution.mismatch.is_none());
+        let cause = cause.filter(|cause| {
+            execution.failure().is_some_and(|it| it != Failure::DataRace)
+                && Some(*cause) != last
+                && execution.mismatch.is_none()
+        });
         let calls = Calls::new(Rc::clone(&names), execution);
         let (mut lines, mut locks) = (lines::lines(&names, &calls, execution, events), HashMap::new());
         handlers::find_clients(&mut lines, &names, &calls, execution, events);
@@ -107,6 +112,7 @@ impl<'a> Story<'a> {
         }
         story.saved_violation = story.violation_without_values();
         story.explain_abort(usual);
+        story.explain_memory();
         if let Some(names) = execution.facts.get(&Fact::ReadsVariables).filter(|_| execution.failure().is_some()) {
             story.violation.push(format!("{NEEDS_VARIABLES}{names}").into());
             story.saved_violation.push(format!("{NEEDS_VARIABLES}{names}"));
@@ -136,7 +142,8 @@ impl<'a> Story<'a> {
     pub(super) fn cause(&self, test: &str) -> Option<String> {
         let is_in_test = |line: &Line<'_>| self.names.frame(line.event.site.caller).symbol.contains(test);
         let panic = self.lines.iter().find(|line| line.event.kind == Kind::Panic).filter(|line| !is_in_test(line));
-        let deviations = self.lines.iter().filter(|line| line.event.kind == Kind::Deviation);
+        let deviations =
+            self.lines.iter().filter(|line| line.event.kind == Kind::Deviation || line.event.kind.is_evidence());
         let places: Option<Vec<String>> = deviations.chain(panic).map(|line| self.place(line)).collect();
         Some(places?.join(", ")).filter(|places| !places.is_empty() && !self.has_outage())
     }

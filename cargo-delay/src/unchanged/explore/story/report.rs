@@ -88,12 +88,13 @@ impl Story<'_> {
                 if is_panic {
                     action.value = console::truncate_str(&action.value, MESSAGE_COLUMNS_MAX, "...").into_owned();
                 }
-                let is_cause = marks_races && line.races || is_panic || differences.contains(at);
+                let is_cause =
+                    marks_races && line.races || is_panic || line.event.kind.is_evidence() || differences.contains(at);
                 Row::Step(Box::new(Event {
                     action,
                     place,
                     is_cause,
-                    mark: is_panic.then_some(Mark::Failure),
+                    mark: (is_panic || line.event.kind == Kind::Fatal).then_some(Mark::Failure),
                     ..event.clone()
                 }))
             };

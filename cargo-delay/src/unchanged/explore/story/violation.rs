@@ -31,6 +31,13 @@ impl Story<'_> {
                     return mismatch.iter().flat_map(|it| outcome::lines(it)).map(Part::from).collect();
                 }
                 (_, Some(panic)) => return self.panic_lines(panic),
+                (Outcome::Failed(Failure::DataRace), _) => return self.data_race(),
+                (Outcome::Failed(Failure::FreedMemory | Failure::Signal(_)), _)
+                    if let Some(lines) = self.fatal_operation() =>
+                {
+                    return lines;
+                }
+                (Outcome::Failed(Failure::FreedMemory), _) => "the test uses freed memory".to_owned(),
                 (Outcome::Failed(Failure::Signal(_)), _)
                     if let Some(name) = self.execution.facts.get(&Fact::Overflow) =>
                 {

@@ -12,6 +12,7 @@ use super::{
     requests::is_request,
     timeline::fault_name,
 };
+use delay_driver::execution::Failure;
 use delay_formats::report::Row;
 use delay_sim::wire::{Effect, Event, FILES, Fact, Injection, Kind, SOCKETS, Schedule};
 use std::collections::{HashMap, HashSet};
@@ -60,6 +61,10 @@ fn without(faults: &[Injection]) -> String {
 impl<'a> Story<'a> {
     /// `schedule` is the failing one, and `other` that of the `passing` story.
     pub(crate) fn why(&self, schedule: &Schedule, passing: &Self, other: &Schedule) -> Why {
+        // A data race is its own explanation, and a schedule without that race only hides it.
+        if self.execution.failure() == Some(Failure::DataRace) {
+            return Why::default();
+        }
         if other.settings.scenario.as_ref().is_some_and(|scenario| scenario.serial.is_some()) {
             return Comparison { failing: self, passing, from: 0 }.overlap();
         }
@@ -91,8 +96,8 @@ impl<'a> Story<'a> {
                     _ => format!("without the {}", super::deviations(removed)),
                 };
                 match first.effect {
-                    // The fault is the difference.
-                    Effect::Fault => (condition, None),
+                    // The fault or the stale read is the difference.
+                    Effect::Fault | Effect::StaleRead => (condition, None),
                     Effect::Delay if !self.execution.has(Fact::Cancels) => (condition, swap().or_else(divergence)),
                     _ => (condition, divergence().or_else(swap)),
                 }
@@ -282,6 +287,7 @@ impl<'a> Comparison<'_, 'a> {
             self.failing.lines.iter().chain(&self.passing.lines).filter(is_shown).map(key).collect();
         let counts = |line: &Line<'a>| {
             let is_news = !matches!(line.event.kind, Kind::Deviation | Kind::Starves | Kind::Blocks | Kind::Wakes)
+                && !line.event.kind.is_evidence()
                 && !line.is_resumed;
             is_news && line.event.step >= self.from && shown.contains(&key(line))
         };

@@ -1,0 +1,145 @@
+//! The build for `--check-memory`: hooks on plain accesses, and on the atomic operations in std's compiled code.
+//!
+//! Without the hooks in std, the checks would miss how `Once`, `Condvar` or a contended lock orders two threads. The rlibs of std and
+//! libtest hold LLVM bitcode beside their machine code. The toolchain's own `rust-lld` compiles that bitcode again with the hooks. The
+//! resulting object precedes std in the link, so the linker takes nothing from the original libraries.
+//!
+//! This build shares the target directory of the ordinary one, in the same way as the fast build (`fast.rs`). Both have the same steps.
+
+use crate::build::{
+    cache,
+    cargo_config::CargoConfig,
+    instrument::{HOOKED, ONLY_ATOMICS},
+    toolchain::Toolchain,
+    wrapper::{is_local, is_optimised, links, write},
+};
+use object::{Object as _, ObjectSection as _, read::archive::ArchiveFile};
+use std::{
+    env,
+    ffi::OsString,
+    fs, io,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+/// The `codegen-units` by which the wrapper of rustc recognises a crate of this build. No real profile has this number.
+pub(super) const MARKER: &str = "40504";
+
+/// These packages fence in assembly, except under Miri. They are compiled with `--cfg=miri`, so that the hooks see their fences.
+pub(crate) const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-listener"];
+
+/// The object with hooks, in the directory `build`, which is emptied when the toolchain changes.
+const STD_OBJECT: &str = "hooked-std.o";
+
+/// The pass hooks plain accesses only in functions that have the attribute. So only the second run of the pass does that.
+const PLAIN_HOOKS: [&str; 4] = [
+    "-Cpasses=function(tsan,atomic-expand) forceattrs function(tsan)",
+    "-Cllvm-args=-force-attribute=sanitize_thread",
+    "-Cllvm-args=-tsan-distinguish-volatile",
+    ONLY_ATOMICS[0],
+];
+
+/// The ends of the names of LLVM's hooks for atomic operations.
+const OPERATIONS: &str =
+    "load store exchange compare_exchange_val fetch_add fetch_sub fetch_and fetch_or fetch_xor fetch_nand";
+
+/// Adds what each crate of this build needs to its `words`: cargo's usual codegen units, and the object of std if the crate is linked.
+pub(super) fn adapt(words: &mut Vec<OsString>, directory: &Path) {
+    words.push(if is_local(words) { "-Ccodegen-units=256" } else { "-Ccodegen-units=16" }.into());
+    if env::var("CARGO_PKG_NAME").is_ok_and(|name| PORTABLE_UNDER_MIRI.contains(&&*name)) && !is_local(words) {
+        words.push("--cfg=miri".into());
+    }
+    let build = directory.join("build");
+    if links(words) && build.join(STD_OBJECT).exists() {
+        // A native library of the crate itself comes before all Rust libraries.
+        words.extend(
+            [format!("-Lnative={}", build.display()), format!("-lstatic:+verbatim,-bundle={STD_OBJECT}")]
+                .map(Into::into),
+        );
+    }
+}
+
+/// Changes the simulator's `flags` for the crate of `words` to hook its plain accesses too.
+///
+/// An optimised crate keeps its flags. The optimiser adds loads whose values are never used, and those would look like data races.
+pub(super) fn hook_plain_accesses(words: &[OsString], flags: &mut Vec<String>) {
+    if !is_optimised(words) {
+        flags.retain(|flag| !HOOKED.contains(&flag.as_str()) && flag != "-Cpasses=forceattrs");
+        flags.extend(PLAIN_HOOKS.map(str::to_owned));
+    }
+}
+
+/// Puts std with hooks into `directory`, unless it is there. The error says why this toolchain cannot do that, as the end of a sentence.
+pub(super) fn prepare_std(directory: &Path, config: &CargoConfig, toolchain: &Toolchain) -> Result<(), String> {
+    let path = directory.join("build").join(STD_OBJECT);
+    if path.exists() {
+        return Ok(());
+    }
+    let cached = cache::Entry::of("std", (&toolchain.version, &config.target, super::rustc::REVISION));
+    let compile = || compile_std(config).inspect(|object| _ = cached.as_ref().map(|entry| entry.store(object)));
+    let object = cached.as_ref().and_then(cache::Entry::load).map_or_else(compile, Ok);
+    object
+        .and_then(|object| write(&path, &object))
+        .map_err(|error| format!("std cannot get hooks with this toolchain: {error}"))
+}
+
+fn run(command: &mut Command) -> io::Result<String> {
+    let program = Path::new(command.get_program()).file_name().unwrap_or_default().display().to_string();
+    let output = command.output().map_err(|error| io::Error::other(format!("cannot run {program}: {error}")))?;
+    if !output.status.success() {
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        return Err(io::Error::other(format!("{program} has failed: {}", stderr.lines().next().unwrap_or_default())));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// The bitcode of each object in an rlib.
+fn bitcode(rlib: &[u8]) -> object::Result<Vec<&[u8]>> {
+    let mut modules = Vec::new();
+    for member in ArchiveFile::parse(rlib)?.members() {
+        let member = member?;
+        if member.name().ends_with(b".o") {
+            let section = object::File::parse(member.data(rlib)?)?.section_by_name(".llvmbc").map(|it| it.data());
+            modules.extend(section.transpose()?);
+        }
+    }
+    Ok(modules)
+}
+
+/// Writes the bitcode of std and libtest in `libraries` to files in `scratch`, and returns those files.
+fn extract_bitcode(libraries: &Path, scratch: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for library in ["libstd-", "libtest-"] {
+        let is_it =
+            |name: &str| name.starts_with(library) && Path::new(name).extension().is_some_and(|it| it == "rlib");
+        let rlib = fs::read_dir(libraries)?.flatten().find(|entry| entry.file_name().to_str().is_some_and(is_it));
+        let rlib = fs::read(rlib.ok_or(io::ErrorKind::NotFound)?.path())?;
+        let modules = bitcode(&rlib).ok().filter(|modules| !modules.is_empty());
+        for module in modules.ok_or_else(|| io::Error::other("its libraries have no bitcode"))? {
+            files.push(scratch.join(format!("{}.bc", files.len())));
+            fs::write(&files[files.len() - 1], module)?;
+        }
+    }
+    Ok(files)
+}
+
+/// Returns the contents of the object.
+fn compile_std(config: &CargoConfig) -> io::Result<Vec<u8>> {
+    let print = |arguments: &[&str]| run(Command::new(&config.rustc).args(arguments)).map(PathBuf::from);
+    let libraries = print(&["--print=target-libdir", "--target", &config.target])?;
+    let linker = print(&["--print=target-libdir"])?.with_file_name("bin/rust-lld");
+    let scratch = tempfile::tempdir()?;
+    let [hooked, renamed] = ["hooked.o", "renamed.o"].map(|name| scratch.path().join(name));
+    let link = |inputs: &[PathBuf], output: &Path, options: Vec<String>| {
+        run(Command::new(&linker).args(["-flavor", "gnu", "-r"]).args(inputs).args(options).arg("-o").arg(output))
+    };
+    let only_atomics = ONLY_ATOMICS.map(|flag| flag.replace("-Cllvm-args", "--mllvm"));
+    let options = ["--lto-newpm-passes=function(tsan)".to_owned()].into_iter().chain(only_atomics);
+    link(&extract_bitcode(&libraries, scratch.path())?, &hooked, options.collect())?;
+    // These hooks are no steps, so they need names of their own. The linker renames only the symbols that its inputs already have.
+    let wraps = [8, 16, 32, 64]
+        .iter()
+        .flat_map(|bits| OPERATIONS.split(' ').map(move |name| format!("--wrap=__tsan_atomic{bits}_{name}")));
+    link(&[hooked], &renamed, wraps.collect())?;
+    fs::read(renamed)
+}

@@ -1,0 +1,53 @@
+//! Looks at source files for `unsafe` code, and for atomic operations in assembly, which no hook can see.
+
+use super::{build::memory::PORTABLE_UNDER_MIRI, code_map};
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// Parts of the instructions of x86 and ARM that are atomic operations or fences.
+const ATOMIC_INSTRUCTIONS: [&str; 7] = ["\"lock ", "mfence", "cmpxchg", "\"dmb ", "\"ldax", "\"ldxp", "\"casp"];
+
+/// Whether the `source` has one of the `parts` outside its line comments.
+fn mentions(source: &str, parts: &[&str]) -> bool {
+    let mut code = source.lines().map(|line| line.split("//").next().unwrap_or_default());
+    code.any(|line| parts.iter().any(|part| line.contains(part)))
+}
+
+/// Whether a source `file` has `unsafe` code.
+pub(super) fn is_in(file: &Path) -> bool {
+    fs::read_to_string(file).is_ok_and(|source| mentions(&source, &["unsafe {", "unsafe impl", "unsafe fn"]))
+}
+
+fn has_atomic_assembly(source: &str) -> bool {
+    mentions(source, &["asm!", "_mm_mfence"]) && mentions(source, &ATOMIC_INSTRUCTIONS)
+}
+
+/// Says which of the `files` has atomic operations in assembly, if one has. `root` is the directory of the workspace.
+pub(super) fn find_assembly(files: &BTreeSet<PathBuf>, root: &str) -> Option<String> {
+    let suspects =
+        files.iter().filter(|file| fs::read_to_string(file).is_ok_and(|source| has_atomic_assembly(&source)));
+    let is_portable = |file: &String| PORTABLE_UNDER_MIRI.iter().any(|package| file.starts_with(package));
+    let file =
+        suspects.map(|file| code_map::short_path(&file.to_string_lossy(), root)).find(|file| !is_portable(file))?;
+    Some(format!("{file} has atomic operations in assembly"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_assembly_with_an_atomic_instruction_counts() {
+        for (source, expected) in [
+            (r#"unsafe { asm!("lock not qword ptr [{0}]", in(reg) word) }"#, true),
+            ("unsafe { core::arch::x86_64::_mm_mfence() }", true),
+            (r#"unsafe { asm!("cpuid") } // needs no mfence"#, false),
+            (r#"mutex.lock().expect("lock is poisoned")"#, false),
+        ] {
+            assert_eq!(has_atomic_assembly(source), expected, "{source}");
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Collects the events that explain a finding in a narrated execution: the earlier access, and the orderings that are too weak.
+//!
+//! A stack for every access would cost too much. So an execution that finds a conflict only names the [`Culprit`], and the driver
+//! runs the schedule again. The second execution watches for that access, and records its stack.
+
+use super::{
+    clocks::{Clock, Moment, acquires},
+    model::{Atomic, Model, Operation},
+    shadow::Access,
+};
+use crate::{
+    history::{log::Entry, table::Table},
+    scheduler::Scheduler,
+    wire::{Addresses, Culprit, Kind, Site},
+};
+use std::{ops::Range, sync::atomic::Ordering};
+
+/// A report shows a stored value up to this number. Larger values may be addresses, which differ between builds.
+const SHOWN_VALUE_MAX: u128 = 4_096;
+
+/// Returns the site and the stack of the present call.
+pub(crate) type Locate = fn() -> (Site, Addresses);
+
+/// An operation that a report may have to show.
+struct Witness {
+    /// The length of the log when the operation happened.
+    position: usize,
+    entry: Entry,
+    action: Action,
+}
+
+/// What a witness has done.
+#[derive(Clone, Copy)]
+pub(super) enum Action {
+    Plain(Access, usize),
+    Atomic(Operation, Ordering),
+}
+
+impl Action {
+    /// The predicate of a sentence whose subject is the thread.
+    pub(super) fn text(self) -> String {
+        match self {
+            Self::Plain(Access::Free, _) => "frees the memory".to_owned(),
+            Self::Plain(access, bytes) => {
+                let verb = if access.writes() { "writes" } else { "reads" };
+                format!("{verb} {bytes} byte{}", if bytes == 1 { "" } else { "s" })
+            }
+            Self::Atomic(Operation::Load { .. }, ordering) => format!("loads with {ordering:?}"),
+            Self::Atomic(Operation::Store(value), ordering) => format!("stores {} with {ordering:?}", shown(value)),
+            Self::Atomic(Operation::Update(_), ordering) => format!("updates an atomic with {ordering:?}"),
+        }
+    }
+}
+
+fn shown(value: u128) -> String {
+    if value <= SHOWN_VALUE_MAX { value.to_string() } else { "a value".to_owned() }
+}
+
+/// A store that happens after the culprit.
+#[derive(Clone, Copy)]
+struct Carrier {
+    witness: usize,
+    /// An acquire load of the store is ordered after the culprit.
+    is_released: bool,
+}
+
+/// A load that has read a [`Carrier`], and would be ordered after the culprit if the orderings were stronger.
+struct WeakLink {
+    reader: Moment,
+    /// The witness of the store, if the store does not release.
+    store: Option<usize>,
+    /// The witness of the load, if the load does not acquire.
+    load: Option<usize>,
+}
+
+pub(super) struct Evidence {
+    locate: Locate,
+    watched: Culprit,
+    witnesses: Vec<Witness>,
+    /// The witness of the latest access that matches the watched one.
+    culprit: Option<usize>,
+    /// The newest store of each word, if that store is a carrier.
+    carriers: Table<usize, Carrier>,
+    links: Vec<WeakLink>,
+}
+
+impl Evidence {
+    pub(super) fn new(watched: Culprit, locate: Locate) -> Self {
+        Self { locate, watched, witnesses: Vec::new(), culprit: None, carriers: Table::default(), links: Vec::new() }
+    }
+
+    /// The site and the stack of the present call.
+    pub(super) fn locate(&self) -> (Site, Addresses) {
+        (self.locate)()
+    }
+
+    /// Whether a dependency or the user's code has led to the present call, and not the runtime alone.
+    pub(super) fn is_in_program(&self) -> bool {
+        self.locate().0.caller != 0
+    }
+
+    /// Records the present operation, and returns its index.
+    pub(super) fn witness(&mut self, scheduler: &mut Scheduler, address: usize, action: Action) -> usize {
+        let (site, stack) = self.locate();
+        let entry = event_at(scheduler, site, stack, address);
+        self.witnesses.push(Witness { position: scheduler.history.log.entries.len(), entry, action });
+        self.witnesses.len() - 1
+    }
+
+    /// Adds the operation of a `witness` to the events, as this `kind` and with a `remark` after its text.
+    pub(super) fn show(&self, scheduler: &mut Scheduler, witness: usize, kind: Kind, remark: &str) {
+        let Witness { position, entry, action } = &self.witnesses[witness];
+        scheduler.history.log.evidence.push((*position, Entry { kind, ..*entry }, action.text() + remark));
+    }
+
+    /// Whether this access may be the watched one. A culprit without an epoch is any free of its address.
+    #[inline]
+    pub(super) fn watches(&self, range: &Range<usize>, access: Access, now: Moment) -> bool {
+        let Culprit { address, thread, epoch, writes } = self.watched;
+        let is_alike = || (thread, epoch, writes) == (now.thread, now.epoch, access.writes());
+        range.contains(&address) && if epoch == 0 { access == Access::Free } else { is_alike() }
+    }
+
+    /// Takes the present operation for the culprit, in place of any earlier one.
+    pub(super) fn note_culprit(&mut self, scheduler: &mut Scheduler, action: Action) {
+        self.culprit = Some(self.witness(scheduler, self.watched.address, action));
+        self.carriers.clear();
+        self.links.clear();
+    }
+
+    /// Whether the culprit has happened, so that atomic operations may be weak links.
+    pub(super) fn follows_links(&self) -> bool {
+        self.culprit.is_some() && self.watched.epoch != 0
+    }
+
+    /// Notes whether the atomic operation of this `witness` passes the culprit on, or fails to. `atomic` has the value after that operation.
+    pub(super) fn follow(&mut self, model: &mut Model, atomic: Atomic, witness: usize, before: Moment) {
+        let Action::Atomic(operation, ordering) = self.witnesses[witness].action else { return };
+        let culprit = Moment { thread: self.watched.thread, epoch: self.watched.epoch };
+        let (word, threads) = model.word(atomic);
+        if threads.clock().covers(culprit) {
+            if operation.access().writes() {
+                let is_released = word.stores[0].clock.covers(culprit);
+                self.carriers.insert(atomic.address, Carrier { witness, is_released });
+            }
+        } else if matches!(operation, Operation::Store(_)) {
+            self.carriers.remove(&atomic.address);
+        } else if let Some(carrier) = self.carriers.get(&atomic.address) {
+            let store = (!carrier.is_released).then_some(carrier.witness);
+            self.links.push(WeakLink { reader: before, store, load: (!acquires(ordering)).then_some(witness) });
+        }
+    }
+
+    /// Adds the culprit to the events. Of the weak links between the culprit and a thread with this `clock`, also adds the one that
+    /// needs the fewest changes.
+    pub(super) fn show_culprit(&self, scheduler: &mut Scheduler, clock: Option<&Clock>) {
+        let Some(culprit) = self.culprit else { return };
+        self.show(scheduler, culprit, Kind::Conflict, "");
+        let links = self.links.iter().rev().filter(|link| clock.is_some_and(|clock| clock.covers(link.reader)));
+        let Some(link) = links.min_by_key(|link| link.store.is_some() && link.load.is_some()) else { return };
+        for (witness, remark) in [(link.store, ", which does not release"), (link.load, ", which does not acquire")] {
+            witness.inspect(|witness| self.show(scheduler, *witness, Kind::WeakOrdering, remark));
+        }
+    }
+
+    /// Adds a store to the events that the running process has missed, because it has read this older `value`.
+    pub(super) fn show_missed(&self, scheduler: &mut Scheduler, witness: usize, value: u128) {
+        let value = if value <= SHOWN_VALUE_MAX { value.to_string() } else { "the value before".to_owned() };
+        let remark = format!(", but {} later reads {value}", scheduler.me().name);
+        self.show(scheduler, witness, Kind::MissedStore, &remark);
+    }
+}
+
+/// An event of the running process at `site`, with this `stack`. The caller sets its kind.
+pub(super) fn event_at(scheduler: &mut Scheduler, site: Site, Addresses(stack): Addresses, address: usize) -> Entry {
+    let (process, nth) = (scheduler.current, scheduler.me().steps);
+    let origin = scheduler.history.origins.at(process, stack);
+    Entry { origin, ..Entry::of(Kind::Fatal, scheduler.steps, process as u32, nth, site, address) }
+}

@@ -1,0 +1,346 @@
+//! The checks for unsafe code: freed memory, data races and stale reads. `docs/guide/unsafe-code.md` describes them.
+//!
+//! Freed memory is poisoned in every execution that is not an incident. The other two checks need a build with hooks on plain accesses and
+//! in std, and a [`Switch`] each. Neither check adds a step, except for the choice at a load that may be stale.
+//!
+//! Invariant: where we cannot see how two threads synchronise, we assume that they do. That can hide a finding, but never invents one.
+
+mod clocks;
+mod evidence;
+mod model;
+pub(crate) mod quarantine;
+mod shadow;
+#[cfg(test)]
+mod tests;
+mod words;
+
+use crate::{
+    scheduler::Scheduler,
+    wire::{Addresses, Culprit, Effect, Fact, Kind, Relevance, Rule, Site, Switch},
+};
+use clocks::{Moment, Threads};
+use evidence::{Action, Evidence, Locate};
+use model::Model;
+pub(crate) use model::{Atomic, Operation};
+use quarantine::{BLOCK_BYTES_MAX, POISON, Quarantine};
+pub(crate) use shadow::Access;
+use shadow::Conflict;
+use std::{
+    ops::Range,
+    sync::atomic::Ordering::{self, Acquire, Relaxed, SeqCst},
+};
+
+/// The key of the one clock through which all calls on files, sockets and pipes synchronise.
+pub(crate) const KERNEL: usize = 0;
+
+/// libtest frees more blocks than this before it starts a test. If fewer reach `free`, the program has an allocator of its own.
+const FREES_OF_LIBTEST_MIN: u32 = 10;
+
+const STALE_READ: &str = "reads a stale value";
+
+/// The program has used or freed memory that was already free. The execution has to end.
+pub(crate) struct UseAfterFree;
+
+/// The latest operation, where the next one can change its meaning.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Latest {
+    /// A plain read of this address, and whether that read was reported as a data race.
+    Read(usize, bool),
+    SeqCstUpdate,
+    Other,
+}
+
+pub(crate) struct Memory {
+    /// Set if this execution checks for data races or tries stale reads.
+    model: Option<Box<Model>>,
+    /// Set if freed memory is poisoned.
+    quarantine: Option<Quarantine>,
+    evidence: Evidence,
+    latest: Latest,
+    frees: u32,
+    has_hooks_in_std: bool,
+}
+
+impl Memory {
+    /// `thread` is the key of the running thread.
+    pub(crate) fn new(scheduler: &Scheduler, thread: usize, locate: Locate) -> Self {
+        // Incidents have to be fast, and a narrated incident has to get the same addresses as a light one.
+        let poisons = scheduler.follows(Rule::FreedMemory) && !scheduler.is_incident;
+        let mut memory = Self {
+            model: scheduler.schedule.settings.checks_memory().then(Box::default),
+            quarantine: poisons.then(Quarantine::default),
+            evidence: Evidence::new(scheduler.limits.watched, locate),
+            latest: Latest::Other,
+            frees: 0,
+            has_hooks_in_std: false,
+        };
+        memory.switch_to(thread);
+        memory
+    }
+
+    /// Turns off the checks that cannot be trusted, when libtest starts the test. Returns false if the build lacks their hooks.
+    pub(crate) fn begin_test(&mut self, scheduler: &mut Scheduler) -> bool {
+        if self.quarantine.is_some() && self.frees < FREES_OF_LIBTEST_MIN {
+            scheduler.facts.learn(Fact::HasOtherAllocator, "");
+            (self.model, self.quarantine) = (None, None);
+        }
+        self.model.is_none() || self.has_hooks_in_std
+    }
+
+    /// Whether this execution checks for data races or tries stale reads.
+    #[inline]
+    pub(crate) fn has_model(&self) -> bool {
+        self.model.is_some()
+    }
+
+    pub(crate) fn poisons(&self) -> bool {
+        self.quarantine.is_some()
+    }
+
+    pub(crate) fn note_hook_in_std(&mut self) {
+        self.has_hooks_in_std = true;
+    }
+
+    #[inline]
+    fn with_threads(&mut self, change: impl FnOnce(&mut Threads)) {
+        if let Some(model) = &mut self.model {
+            change(&mut model.threads);
+            self.latest = Latest::Other;
+        }
+    }
+
+    pub(crate) fn switch_to(&mut self, thread: usize) {
+        self.with_threads(|threads| threads.switch_to(thread));
+    }
+
+    /// All that the running thread has done so far happens before a later [`Self::acquire`] of `key`.
+    pub(crate) fn release(&mut self, key: usize) {
+        self.with_threads(|threads| threads.release(key));
+    }
+
+    pub(crate) fn acquire(&mut self, key: usize) {
+        self.with_threads(|threads| threads.acquire(key));
+    }
+
+    pub(crate) fn synchronise(&mut self, key: usize) {
+        self.acquire(key);
+        self.release(key);
+    }
+
+    /// The simulator has ordered the running thread after all others, in place of a lock or a join of the real program.
+    pub(crate) fn acquire_all(&mut self) {
+        self.with_threads(|threads| {
+            let everything = threads.publish_all();
+            threads.read(&everything, Acquire);
+        });
+    }
+
+    pub(crate) fn fence(&mut self, ordering: Ordering) {
+        self.with_threads(|threads| threads.fence(ordering));
+    }
+
+    pub(crate) fn fence_everywhere(&mut self) {
+        self.with_threads(Threads::fence_everywhere);
+    }
+
+    /// The kernel compares a futex with its expected value. The thread never reads an older value of that word afterwards.
+    pub(crate) fn kernel_reads(&mut self, futex: Atomic) {
+        if let Some(model) = &mut self.model {
+            let (word, threads) = model.word(futex);
+            word.read(threads, 0, Relaxed);
+        }
+    }
+
+    /// On x86, crossbeam-epoch and others write a `SeqCst` fence as a `SeqCst` update that is followed by a compiler fence.
+    pub(crate) fn compiler_fence(&mut self, ordering: Ordering) {
+        if ordering == SeqCst && self.latest == Latest::SeqCstUpdate {
+            self.fence(SeqCst);
+        }
+    }
+
+    /// The running thread reads, writes or frees `range` without atomics.
+    #[inline]
+    pub(crate) fn access(
+        &mut self,
+        scheduler: &mut Scheduler,
+        range: Range<usize>,
+        access: Access,
+    ) -> Result<(), UseAfterFree> {
+        let action = Action::Plain(access, range.len());
+        let now = self.model.as_ref().map_or_else(Moment::default, |model| model.threads.now());
+        let conflict = self.model.as_mut().and_then(|model| model.access(range.clone(), access));
+        let is_reported = conflict.map_or(Ok(false), |conflict| self.report(scheduler, conflict, action))?;
+        self.latest = if access == Access::Read { Latest::Read(range.start, is_reported) } else { Latest::Other };
+        if self.evidence.watches(&range, access, now) {
+            self.evidence.note_culprit(scheduler, action);
+        }
+        Ok(())
+    }
+
+    /// LLVM turns `fetch_max` into a plain load and a loop of compare-and-swap. So a read just before a compare-and-swap of the same
+    /// `range` is not the program's own, and is no data race.
+    pub(crate) fn before_compare_exchange(&mut self, scheduler: &mut Scheduler, range: Range<usize>) {
+        let (Some(model), Latest::Read(address, is_reported)) = (&mut self.model, self.latest) else { return };
+        if address == range.start {
+            model.shadow.forget_read(range, model.threads.now());
+            if is_reported {
+                scheduler.facts.forget(Fact::DataRace);
+                scheduler.history.log.evidence.retain(|(_, entry, _)| entry.kind == Kind::MissedStore);
+            }
+        }
+    }
+
+    /// Lets the schedule choose an older store for a load at `site`, and returns that store's age and value. A compare-and-swap can
+    /// only fail with an older value, so it passes the value that it `expects`.
+    pub(crate) fn choose_stale(
+        &mut self,
+        scheduler: &mut Scheduler,
+        site: Site,
+        atomic: Atomic,
+        (ordering, expects): (Ordering, Option<u128>),
+    ) -> Option<(usize, u128)> {
+        let model =
+            self.model.as_mut().filter(|_| scheduler.has(Switch::StaleReads) && scheduler.history.log.is_open)?;
+        model.clock_jumps = scheduler.clock.jumps;
+        let (word, threads) = model.word(atomic);
+        let mut ages = word.stale_ages(threads, ordering);
+        ages.retain(|age| Some(word.stores[*age].value) != expects);
+        let outcomes = Some(&[STALE_READ; words::STORES_MAX][..ages.len()]).filter(|it| !it.is_empty())?;
+        let relevance = if site.is_direct() { Relevance::Baseline } else { Relevance::Dependency };
+        let age = ages[scheduler.choose_with_relevance(site, outcomes, Some(relevance)).checked_sub(1)? as usize];
+        scheduler.history.set_effect(Effect::StaleRead);
+        scheduler.facts.learn(Fact::ReadsStale, "");
+        if let Some(missed) = word.stores[age - 1].witness {
+            self.evidence.show_missed(scheduler, missed, word.stores[age].value);
+        }
+        Some((age, word.stores[age].value))
+    }
+
+    /// The running thread has done an atomic `operation`. `is_bare` says that the program has chosen its `ordering`, and not std or tokio.
+    pub(crate) fn operate(
+        &mut self,
+        scheduler: &mut Scheduler,
+        atomic: Atomic,
+        (operation, ordering): (Operation, Ordering),
+        is_bare: bool,
+    ) -> Result<(), UseAfterFree> {
+        let Some(model) = &mut self.model else { return Ok(()) };
+        model.clock_jumps = scheduler.clock.jumps;
+        let (now, action) = (model.threads.now(), Action::Atomic(operation, ordering));
+        if let Some(conflict) = model.operate(atomic, operation, ordering) {
+            self.report(scheduler, conflict, action)?;
+        }
+        let is_seq_cst_update = matches!((operation, ordering), (Operation::Update(_), SeqCst));
+        self.latest = if is_seq_cst_update { Latest::SeqCstUpdate } else { Latest::Other };
+        if self.evidence.watches(&atomic.range(), operation.access(), now) {
+            self.evidence.note_culprit(scheduler, action);
+        }
+        let is_needed = is_bare && (operation.access().writes() || self.evidence.follows_links());
+        if let Some(model) = self.model.as_mut().filter(|_| is_needed && scheduler.limits.is_narrated) {
+            let (witness, mut after) = (self.evidence.witness(scheduler, atomic.address, action), atomic);
+            if let Operation::Store(value) | Operation::Update(value) = operation {
+                after.newest = value;
+                model.word(after).0.stores[0].witness = Some(witness);
+            }
+            if self.evidence.follows_links() {
+                self.evidence.follow(model, after, witness, now);
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if the word of an atomic operation lies in freed memory.
+    #[inline]
+    pub(crate) fn check_atomic(&mut self, scheduler: &mut Scheduler, atomic: Atomic) -> Result<(), UseAfterFree> {
+        let is_poison = atomic.newest == u128::from_ne_bytes([POISON; 16]) >> (128 - 8 * atomic.bytes);
+        if is_poison && self.is_free(atomic.address) {
+            return Err(self.use_after_free(scheduler, atomic.address, "uses an atomic in freed memory"));
+        }
+        Ok(())
+    }
+
+    fn is_free(&self, address: usize) -> bool {
+        self.quarantine.as_ref().is_some_and(|quarantine| quarantine.holds(address))
+    }
+
+    /// Fails if a block that the program is about to free or resize is already free. The block `begins_with_poison` if so.
+    pub(crate) fn check_block(
+        &mut self,
+        scheduler: &mut Scheduler,
+        address: usize,
+        begins_with_poison: bool,
+    ) -> Result<(), UseAfterFree> {
+        if begins_with_poison && self.is_free(address) {
+            return Err(self.use_after_free(scheduler, address, "frees memory a second time"));
+        }
+        Ok(())
+    }
+
+    /// The program frees a `block`. Returns true if the block is now in quarantine, and false if the caller has to really free it.
+    pub(crate) fn free(&mut self, scheduler: &mut Scheduler, block: Range<usize>) -> Result<bool, UseAfterFree> {
+        self.frees = self.frees.saturating_add(1);
+        self.access(scheduler, block.clone(), Access::Free)?;
+        let Some(quarantine) = self.quarantine.as_mut().filter(|_| block.len() <= BLOCK_BYTES_MAX) else {
+            self.forget(block);
+            return Ok(false);
+        };
+        quarantine.add(block);
+        Ok(true)
+    }
+
+    /// The address of a block that leaves the quarantine. The caller has to really free that block.
+    pub(crate) fn evict(&mut self) -> Option<usize> {
+        let block = self.quarantine.as_mut()?.evict()?;
+        self.forget(block.clone());
+        Some(block.start)
+    }
+
+    /// `range` goes back to the allocator or the kernel.
+    pub(crate) fn forget(&mut self, range: Range<usize>) {
+        if let Some(model) = &mut self.model {
+            model.forget(range);
+        }
+    }
+
+    /// Reports the first data race of an execution, which then goes on. Returns whether this `conflict` is that race.
+    #[cold]
+    fn report(&mut self, scheduler: &mut Scheduler, conflict: Conflict, action: Action) -> Result<bool, UseAfterFree> {
+        let Conflict { address, moment: Moment { thread, epoch }, access } = conflict;
+        if access == Access::Free {
+            let text = if matches!(action, Action::Plain(Access::Read, _)) {
+                "reads freed memory"
+            } else {
+                "changes freed memory"
+            };
+            return Err(self.use_after_free(scheduler, address, text));
+        }
+        // The simulator replaces parts of tokio's runtime, so the accesses of that runtime lack some of their real orderings.
+        if !scheduler.has(Switch::DataRaces) || scheduler.facts.has(Fact::DataRace) || !self.evidence.is_in_program() {
+            return Ok(false);
+        }
+        scheduler.facts.set(Fact::DataRace, Culprit { address, thread, epoch, writes: access.writes() }.to_string());
+        if scheduler.limits.watched.epoch != 0 {
+            self.evidence.show_culprit(scheduler, self.model.as_ref().map(|model| model.threads.clock()));
+            let witness = self.evidence.witness(scheduler, address, action);
+            self.evidence.show(scheduler, witness, Kind::Conflict, "");
+        }
+        Ok(true)
+    }
+
+    #[cold]
+    fn use_after_free(&mut self, scheduler: &mut Scheduler, address: usize, text: &str) -> UseAfterFree {
+        scheduler.facts.set(Fact::UsesFreedMemory, Culprit { address, ..Culprit::default() }.to_string());
+        self.evidence.show_culprit(scheduler, None);
+        let (site, stack) = self.evidence.locate();
+        note_fatal(scheduler, site, stack, text);
+        UseAfterFree
+    }
+}
+
+/// In a narrated execution, adds the operation at which the running process dies as the last event. `text` says what has happened.
+pub(crate) fn note_fatal(scheduler: &mut Scheduler, site: Site, stack: Addresses, text: &str) {
+    if scheduler.limits.is_narrated {
+        let (entry, log) = (evidence::event_at(scheduler, site, stack, 0), &mut scheduler.history.log);
+        log.evidence.push((log.entries.len(), entry, text.to_owned()));
+    }
+}
