@@ -123,7 +123,7 @@ risks! {
     }
     DataRace {
         name: "data-race",
-        help: "Two threads access the same memory, and nothing orders them. Only --check-memory searches for this",
+        help: "Two threads access the same memory, and nothing orders them. Denying this implies --check-memory",
         assumption: "the test has passed, but a data race is undefined behaviour, so another compiler or processor may break it",
         control: Control::OnWith(Switch::DataRaces),
         search: Search::Side,
@@ -131,7 +131,7 @@ risks! {
     }
     WeakMemory {
         name: "weak-memory",
-        help: "An atomic load returns an older value, as its ordering allows. Only --check-memory searches for this",
+        help: "An atomic load returns an older value, as its ordering allows. Denying this implies --check-memory",
         assumption: "a load returns an older value; the orderings allow that, although it may be rare or impossible on your processor",
         control: Control::OnWith(Switch::StaleReads),
         search: Search::Side,

@@ -43,6 +43,8 @@ const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, 
 const ASSUMES_SEQ_CST: &str =
     "a pass assumes that there are no data races, and treats all atomics as SeqCst; --check-memory checks both";
 const POISONS: &str = "freed memory was poisoned, and a second free would have failed";
+const NO_QUARANTINE: &str =
+    "freed memory was not checked, because the test passes only if the allocator reuses addresses at once";
 const OTHER_ALLOCATOR: &str =
     "the test has an allocator of its own, so freed memory, data races and weak orderings were not checked";
 
@@ -102,7 +104,7 @@ impl Statement {
         statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
         statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
         statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
-        statement.lines.extend(memory_claim(survey).map(|claim| format!("{claim} of the schedules")));
+        statement.lines.extend(memory_claim(survey).map(|claim| format!("{claim} further schedules")));
         statement.lines.extend(survey.races.claims.iter().chain(&survey.races.lines).cloned());
         statement.add_doubts(survey, budget);
         statement.doubts.extend(survey.races.doubts.iter().cloned());
@@ -123,7 +125,8 @@ impl Statement {
     /// Says what the result assumes about memory. A pass shows that as a footnote if the workspace `has_unsafe` code or weak orderings.
     /// The `obstacle` says why the build could not have the checks that the user has asked for.
     pub fn add_memory(&mut self, survey: &Survey, has_unsafe: bool, obstacle: Option<&str>) {
-        let matters = (has_unsafe || survey.first.has(Fact::HasWeakAtomics)) && !self.pass.is_sequential;
+        let matters = has_unsafe || survey.first.has(Fact::HasWeakAtomics);
+        let freed = if survey.requested.has(Switch::NoQuarantine) { NO_QUARANTINE } else { POISONS };
         let is_requested = survey.requested.checks_memory();
         let (limit, is_shown) = match obstacle {
             _ if survey.first.has(Fact::HasOtherAllocator) && is_requested => {
@@ -133,10 +136,10 @@ impl Statement {
             Some(why) => {
                 (LimitKind::Warning.of(format!("data races and weak orderings were not checked, because {why}")), true)
             }
-            None if is_requested => return self.lines.push(POISONS.to_owned()),
+            None if is_requested => return self.lines.push(freed.to_owned()),
             None => (LimitKind::Remark.of(ASSUMES_SEQ_CST), matters),
         };
-        self.lines.extend((!survey.first.has(Fact::HasOtherAllocator)).then(|| POISONS.to_owned()));
+        self.lines.extend((!survey.first.has(Fact::HasOtherAllocator)).then(|| freed.to_owned()));
         self.lines.push(limit.text.clone());
         self.pass.limits.extend(is_shown.then_some(limit));
     }

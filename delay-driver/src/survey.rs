@@ -168,9 +168,23 @@ impl Survey {
             {
                 return Err(Stop::Postponed);
             }
+            let fails_by_itself = matches!(first.failure(), Some(Failure::Test | Failure::Signal(_)));
+            let mut passes_with = |switch| -> io::Result<bool> {
+                let is_worth_trying =
+                    fails_by_itself && !survey.requested.has(Switch::NoQuarantine) && !first.has(Fact::OutsideWork);
+                Ok(is_worth_trying
+                    && driver
+                        .execute(&default.with(switch), driver.budget.limits(driver.baseline_time_left()))?
+                        .passes())
+            };
+            let reads_freed_memory = first.has(Fact::UsesFreedMemory) || passes_with(Switch::NoPoison)?;
+            if !reads_freed_memory && passes_with(Switch::NoQuarantine)? {
+                survey.requested = survey.requested.with(Switch::NoQuarantine);
+                continue;
+            }
             // A task that panics for want of an outside server must not fail the run.
             let lacks_server = first.has(Fact::Unreachable) && survey.is_denied(Risk::TaskPanics);
-            if first.unjoined_panic().is_none() && !first.has(Fact::UsesFreedMemory) || lacks_server {
+            if first.unjoined_panic().is_none() && !reads_freed_memory || lacks_server {
                 return Err(Stop::DefaultDoesNotPass(Box::new(default), first));
             }
             survey.classify(driver, &default, &first, "found in the first schedule")?;

@@ -50,6 +50,13 @@ pub(crate) struct UnchangedArgs {
     pub(crate) servers: ServerArgs,
 }
 
+impl UnchangedArgs {
+    /// Whether the options ask for the checks of memory. Denying one of their risks does, or else the run would pass without looking.
+    pub(crate) fn checks_memory(&self) -> bool {
+        self.check_memory || RiskName::has_memory_risk(&self.deny)
+    }
+}
+
 // No doc comment, as above.
 #[derive(Debug, Default, Args)]
 pub(crate) struct ServerArgs {
@@ -97,6 +104,11 @@ impl RiskName {
             Self::BeyondBound | Self::Workers => &[],
         };
         names.into_iter().flat_map(risks).copied().collect()
+    }
+
+    /// Whether one of the `names` is a risk that needs `--check-memory`.
+    pub(crate) fn has_memory_risk(names: &[Self]) -> bool {
+        Self::risks(names).iter().any(|risk| Risk::MEMORY.contains(risk))
     }
 
     fn name_and_help(self) -> (&'static str, &'static str) {

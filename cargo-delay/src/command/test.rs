@@ -40,7 +40,7 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     let file = SettingsFile::load(&workspace)?;
     file.select_kinds(&mut arguments.cargo);
     arguments.cargo.checks_memory =
-        arguments.unchanged.check_memory || file.checks_memory() || TraceHeader::any_pin_checks_memory(&workspace);
+        arguments.unchanged.checks_memory() || file.checks_memory() || TraceHeader::any_pin_checks_memory(&workspace);
     let arguments @ TestArgs { search, unchanged, runner, export, cargo, .. } = &arguments;
     // An invalid variable is an error only for the tests that use it, and those tests report it.
     let variable =

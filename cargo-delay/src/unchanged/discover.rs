@@ -85,7 +85,7 @@ fn read_sources(
         let wanted = functions.iter().filter(|function| code_map::classify(&function.name, own) >= least);
         wanted.filter_map(|function| file_at(function.addresses.start)).collect()
     };
-    // A closure that the macro of a dependency has written lies in a file of that dependency.
+    // A closure from a dependency's macro counts as the user's function, but its file is the dependency's. Such files are skipped.
     let is_own = |file: &PathBuf| crates.iter().any(|krate| file.starts_with(&krate.directory));
     own.has_unsafe = files(&own, Code::Own).into_iter().filter(is_own).any(|file| unsafe_code::is_in(&file));
     let obstacle = match &built.memory_hooks {

@@ -56,7 +56,8 @@ impl UnchangedArgs {
         let accepted = RiskName::risks(entries.iter().flat_map(|entry| &entry.accept));
         let mut without = &RiskName::risks(&self.without) | &accepted;
         let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
-        without.extend(Risk::ALL.iter().filter(|_| unwanted.clone().any(|name| *name == RiskName::Risks)));
+        let wants_no_risks = unwanted.clone().any(|name| *name == RiskName::Risks);
+        without.extend(Risk::ALL.iter().filter(|risk| wants_no_risks && !Risk::MEMORY.contains(risk)));
         if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
             without.insert(Risk::Flavor);
         }
@@ -75,7 +76,7 @@ impl UnchangedArgs {
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
         let races_requests = self.race_requests || entries.iter().find_map(|entry| entry.race_requests) == Some(true);
         switches.extend(races_requests.then_some(Switch::RaceRequests));
-        if self.check_memory || entries.iter().find_map(|entry| entry.check_memory) == Some(true) {
+        if self.checks_memory() || entries.iter().find_map(|entry| entry.checks_memory()) == Some(true) {
             switches.extend(Risk::switches(Risk::MEMORY));
         }
         let from_file = entries.iter().find_map(|entry| entry.faults.as_ref()).map_or(&[][..], |faults| &faults.0);

@@ -70,7 +70,7 @@ pub(super) struct Entry {
     /// With `true`, like `--race-requests`.
     pub(super) race_requests: Option<bool>,
     /// With `true`, like `--check-memory`.
-    pub(super) check_memory: Option<bool>,
+    check_memory: Option<bool>,
     /// A list of single findings that the search passes over, as their reports name them.
     #[serde(default)]
     pub(super) accept_findings: Vec<FindingName>,
@@ -89,6 +89,11 @@ pub(super) struct Entry {
 }
 
 impl Entry {
+    /// Whether the entry asks for the checks of memory, or `None` if it does not say.
+    pub(super) fn checks_memory(&self) -> Option<bool> {
+        self.check_memory.or(RiskName::has_memory_risk(&self.deny).then_some(true))
+    }
+
     fn applies_to_delay_tests(&self) -> bool {
         self.accept.iter().chain(&self.deny).any(|name| *name == RiskName::BeyondBound)
             || self.accept_findings.iter().any(FindingName::is_of_model)
@@ -245,9 +250,9 @@ impl<'a> SettingsFile<'a> {
         cargo.all_tests |= self.all_tests && !cargo.is_unchanged() && instrument::is_supported(self.workspace);
     }
 
-    /// Whether any entry has `check-memory = true`.
+    /// Whether any entry asks for the checks of memory.
     pub(crate) fn checks_memory(&self) -> bool {
-        self.entries.iter().any(|entry| entry.check_memory == Some(true))
+        self.entries.iter().any(|entry| entry.checks_memory() == Some(true))
     }
 
     /// The path of a socket is from the workspace's directory.

@@ -125,3 +125,30 @@ fn passes_with_a_maximum() {
     on_two_threads(|thread| _ = highest.fetch_max(thread + 1, Relaxed));
     assert_eq!(highest.into_inner(), 2);
 }
+
+/// `cargo test` passes, because glibc overwrites only the start of a freed block.
+#[test]
+fn fails_in_every_schedule() {
+    let mut numbers = vec![7_u64; 8];
+    let last = &raw const numbers[7];
+    numbers.reserve(1_000);
+    assert_eq!(unsafe { *last }, 7);
+}
+
+#[test]
+fn fails_on_a_null_pointer() {
+    let current = AtomicPtr::new(Box::into_raw(Box::new(7_u64)));
+    on_two_threads(|thread| match thread {
+        0 => assert_eq!(unsafe { current.load(SeqCst).read_volatile() }, 7),
+        _ => current.store(ptr::null_mut(), SeqCst),
+    });
+}
+
+#[test]
+fn passes_although_it_relies_on_the_allocator() {
+    let mut bytes = vec![0_u8; 1_000];
+    let before = bytes.as_ptr();
+    bytes.truncate(10);
+    bytes.shrink_to_fit();
+    assert_eq!(bytes.as_ptr(), before);
+}

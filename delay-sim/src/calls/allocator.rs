@@ -1,11 +1,12 @@
 //! `free` and `realloc`, which poison a block and put it in quarantine (`memory/quarantine.rs`).
 
 use crate::{
-    memory::quarantine::{BLOCK_BYTES_MAX, POISON},
+    memory::{Memory, quarantine::POISON},
     turns::{
         Sim,
         memory::{end_if_freed, poisons},
     },
+    wire::Switch,
 };
 use libc::c_void;
 use std::{
@@ -43,7 +44,7 @@ unsafe fn checked_range(sim: &mut Sim, block: *mut c_void) -> Range<usize> {
 unsafe fn quarantine(sim: &mut Sim, block: Range<usize>) -> bool {
     let freed = sim.memory.free(sim.scheduler, block.clone());
     let is_kept = end_if_freed(sim, freed);
-    if is_kept {
+    if is_kept && !sim.scheduler.has(Switch::NoPoison) {
         ptr::with_exposed_provenance_mut::<u8>(block.start).write_bytes(POISON, block.len());
     }
     while let Some(oldest) = sim.memory.evict() {
@@ -56,7 +57,7 @@ unsafe fn quarantine(sim: &mut Sim, block: Range<usize>) -> bool {
 /// As for `realloc`, and `block` is not null.
 unsafe fn resize(sim: &mut Sim, block: *mut c_void, bytes: usize) -> *mut c_void {
     let old = checked_range(sim, block);
-    if old.len() > BLOCK_BYTES_MAX {
+    if !Memory::holds_back(sim.scheduler, old.len()) {
         quarantine(sim, old);
         return realloc::real(block, bytes);
     }
@@ -74,7 +75,7 @@ unsafe fn resize(sim: &mut Sim, block: *mut c_void, bytes: usize) -> *mut c_void
     new
 }
 
-// The dynamic loader frees null pointers while it sets up thread-locals, and `Sim::enter` would ask it for one of those again.
+// `Sim::enter` reads a thread-local. The loader calls `free(NULL)` while it sets up thread-locals, so entering there would recurse.
 wrap! {
     fn free(sim, block: *mut c_void) -> () where poisons() && !block.is_null() => {
         let range = checked_range(sim, block);

@@ -12,8 +12,9 @@ use crate::{
         node_clock::{NodeClock, deadline_after},
     },
     turns::Sim,
+    wire::Rule,
 };
-use libc::{c_long, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, sem_t, timespec};
+use libc::{c_long, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, pthread_spinlock_t, sem_t, timespec};
 use std::ptr;
 
 /// The address of a futex, a lock or a condition variable, at which threads wait for each other.
@@ -126,9 +127,24 @@ wrap! {
         pthread_rwlock_trywrlock::real(lock)
     }
 
+    fn pthread_spin_trylock(sim, lock: *mut pthread_spinlock_t) -> i32 {
+        sim.memory.acquire(lock.addr());
+        pthread_spin_trylock::real(lock)
+    }
+
     fn sem_trywait(sim, semaphore: *mut sem_t) -> i32 {
         sim.memory.acquire(semaphore.addr());
         sem_trywait::real(semaphore)
+    }
+
+    fn pthread_spin_lock(sim, lock: *mut pthread_spinlock_t) -> i32 {
+        if !sim.scheduler.follows(Rule::SpinLocks) { return pthread_spin_lock::real(lock); }
+        Word { sim, address: lock.addr() }.acquire(|| libc::pthread_spin_trylock(lock))
+    }
+
+    fn pthread_spin_unlock(sim, lock: *mut pthread_spinlock_t) -> i32 {
+        let result = pthread_spin_unlock::real(lock);
+        if sim.scheduler.follows(Rule::SpinLocks) { sim.released(lock.addr(), result) } else { result }
     }
 
     fn pthread_rwlock_rdlock(sim, lock: *mut pthread_rwlock_t) -> i32 {

@@ -38,7 +38,7 @@ pub(crate) struct Entry {
     pub(crate) is_new_call: bool,
     /// The process went on to touch shared memory in code that has no steps.
     pub(crate) hides_more: bool,
-    /// It is an operation of unsafe code on a bare atomic, so plain accesses to shared memory may follow it.
+    /// It is an atomic operation in unsafe code, so plain accesses to shared memory may follow it.
     pub(crate) may_guard_memory: bool,
     /// It is the last of its turn, or makes another process ready.
     pub(crate) hands_over: bool,

@@ -171,8 +171,14 @@ fn take_step(request: Request<'_>) -> Option<u128> {
         }
     }
     let bare_call = Some(call).filter(|call| call.is_on_bare_atomic());
-    if bare_call.is_some() {
-        note_bare_atomic(&mut sim, call, ordering(request.orderings[0]));
+    let log = &mut sim.scheduler.history.log;
+    // The workspace's own unsafe code may also go on using memory after it has released a lock.
+    if (bare_call.is_some() || call.site.is_direct() && kind == Kind::Write) && call.may_be_unsafe() {
+        log.mark_guard();
+    }
+    let is_weak = bare_call.is_some() && ordering(request.orderings[0]) != Ordering::SeqCst;
+    if is_weak && call.site.is_direct() && log.last_step.is_some() {
+        sim.scheduler.facts.learn(Fact::HasWeakAtomics, "");
     }
     let stale = request.complete(&mut sim, bare_call);
     if sim.scheduler.me().pauses_after {
@@ -180,15 +186,4 @@ fn take_step(request: Request<'_>) -> Option<u128> {
         sim.switch();
     }
     stale
-}
-
-/// The last step was a `call` of an atomic that the program uses itself.
-fn note_bare_atomic(sim: &mut Sim, call: Call, ordering: Ordering) {
-    let log = &mut sim.scheduler.history.log;
-    if call.may_be_unsafe() {
-        log.mark_guard();
-    }
-    if log.last_step.is_some() && call.site.is_direct() && ordering != Ordering::SeqCst {
-        sim.scheduler.facts.learn(Fact::HasWeakAtomics, "");
-    }
 }

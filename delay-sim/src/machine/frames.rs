@@ -182,7 +182,7 @@ pub(crate) fn place() -> (Site, Addresses) {
     place_of(callers())
 }
 
-/// The same for the `instruction` at which a signal has interrupted this thread, with the `frame` pointer that the thread had there.
+/// The site and the stack of the `instruction` at which a signal has interrupted this thread. `frame` is the frame pointer there.
 pub(crate) fn interrupted_place(instruction: usize, frame: usize) -> (Site, Addresses) {
     let (top, base) = STACK.get();
     // SAFETY: it is this thread's stack.

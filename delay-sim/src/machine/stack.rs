@@ -10,8 +10,8 @@ use core::{arch::asm, iter, ops::Range, ptr};
 ///
 /// # Safety
 /// `stack` is empty or a stack that can be read.
-// The frame has to outlive the walk.
 #[inline(always)]
+#[expect(clippy::inline_always, reason = "the frame has to outlive the walk")]
 pub(crate) unsafe fn return_addresses(stack: Range<usize>) -> impl Iterator<Item = usize> + Clone {
     let frame: usize;
     #[cfg(target_arch = "x86_64")]
@@ -21,11 +21,11 @@ pub(crate) unsafe fn return_addresses(stack: Range<usize>) -> impl Iterator<Item
     return_addresses_from(frame, stack)
 }
 
-/// The same from any frame pointer, such as that of the code which a signal has interrupted.
+/// Like [`return_addresses`], but starts at any `frame`, such as that of the code which a signal has interrupted.
 ///
 /// # Safety
 /// `stack` is empty or a stack that can be read.
-#[inline(always)]
+#[inline]
 pub(crate) unsafe fn return_addresses_from(
     mut frame: usize,
     stack: Range<usize>,

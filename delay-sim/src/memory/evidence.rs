@@ -13,7 +13,7 @@ use crate::{
     scheduler::Scheduler,
     wire::{Addresses, Culprit, Kind, Site},
 };
-use std::{ops::Range, sync::atomic::Ordering};
+use std::{collections::BTreeSet, ops::Range, sync::atomic::Ordering};
 
 /// A report shows a stored value up to this number. Larger values may be addresses, which differ between builds.
 const SHOWN_VALUE_MAX: u128 = 4_096;
@@ -21,7 +21,7 @@ const SHOWN_VALUE_MAX: u128 = 4_096;
 /// Returns the site and the stack of the present call.
 pub(crate) type Locate = fn() -> (Site, Addresses);
 
-/// An operation that a report may have to show.
+/// A recorded operation that a report may have to show. Other types refer to a witness by its index in [`Evidence::witnesses`].
 struct Witness {
     /// The length of the log when the operation happened.
     position: usize,
@@ -67,9 +67,9 @@ struct Carrier {
 /// A load that has read a [`Carrier`], and would be ordered after the culprit if the orderings were stronger.
 struct WeakLink {
     reader: Moment,
-    /// The witness of the store, if the store does not release.
+    /// The index of the store's [`Witness`], if the store does not release.
     store: Option<usize>,
-    /// The witness of the load, if the load does not acquire.
+    /// The index of the load's [`Witness`], if the load does not acquire.
     load: Option<usize>,
 }
 
@@ -77,16 +77,19 @@ pub(super) struct Evidence {
     locate: Locate,
     watched: Culprit,
     witnesses: Vec<Witness>,
-    /// The witness of the latest access that matches the watched one.
+    /// The index of the [`Witness`] of the latest access that matches the watched one.
     culprit: Option<usize>,
     /// The newest store of each word, if that store is a carrier.
     carriers: Table<usize, Carrier>,
     links: Vec<WeakLink>,
+    /// The stores that are shown as missed, each with the process that has missed it.
+    missed: BTreeSet<(usize, usize)>,
 }
 
 impl Evidence {
     pub(super) fn new(watched: Culprit, locate: Locate) -> Self {
-        Self { locate, watched, witnesses: Vec::new(), culprit: None, carriers: Table::default(), links: Vec::new() }
+        let (witnesses, culprit, carriers, links, missed) = Default::default();
+        Self { locate, watched, witnesses, culprit, carriers, links, missed }
     }
 
     /// The site and the stack of the present call.
@@ -151,23 +154,24 @@ impl Evidence {
         }
     }
 
-    /// Adds the culprit to the events. Of the weak links between the culprit and a thread with this `clock`, also adds the one that
+    /// Adds the culprit to the events. Of the weak links between the culprit and a thread with this `clock`, also adds the first one that
     /// needs the fewest changes.
     pub(super) fn show_culprit(&self, scheduler: &mut Scheduler, clock: Option<&Clock>) {
         let Some(culprit) = self.culprit else { return };
         self.show(scheduler, culprit, Kind::Conflict, "");
-        let links = self.links.iter().rev().filter(|link| clock.is_some_and(|clock| clock.covers(link.reader)));
+        let links = self.links.iter().filter(|link| clock.is_some_and(|clock| clock.covers(link.reader)));
         let Some(link) = links.min_by_key(|link| link.store.is_some() && link.load.is_some()) else { return };
         for (witness, remark) in [(link.store, ", which does not release"), (link.load, ", which does not acquire")] {
             witness.inspect(|witness| self.show(scheduler, *witness, Kind::WeakOrdering, remark));
         }
     }
 
-    /// Adds a store to the events that the running process has missed, because it has read this older `value`.
-    pub(super) fn show_missed(&self, scheduler: &mut Scheduler, witness: usize, value: u128) {
-        let value = if value <= SHOWN_VALUE_MAX { value.to_string() } else { "the value before".to_owned() };
-        let remark = format!(", but {} later reads {value}", scheduler.me().name);
-        self.show(scheduler, witness, Kind::MissedStore, &remark);
+    /// Adds the store of this `witness` to the events, as one that the running process has missed.
+    pub(super) fn show_missed(&mut self, scheduler: &mut Scheduler, witness: usize) {
+        if self.missed.insert((witness, scheduler.current)) {
+            let remark = format!(", which {} misses", scheduler.me().name);
+            self.show(scheduler, witness, Kind::MissedStore, &remark);
+        }
     }
 }
 

@@ -41,7 +41,7 @@ const STALE_READ: &str = "reads a stale value";
 /// The program has used or freed memory that was already free. The execution has to end.
 pub(crate) struct UseAfterFree;
 
-/// The latest operation, where the next one can change its meaning.
+/// The previous operation, if it can be the first half of an idiom. See `before_compare_exchange` and `compiler_fence`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Latest {
     /// A plain read of this address, and whether that read was reported as a data race.
@@ -211,7 +211,7 @@ impl Memory {
         scheduler.history.set_effect(Effect::StaleRead);
         scheduler.facts.learn(Fact::ReadsStale, "");
         if let Some(missed) = word.stores[age - 1].witness {
-            self.evidence.show_missed(scheduler, missed, word.stores[age].value);
+            self.evidence.show_missed(scheduler, missed);
         }
         Some((age, word.stores[age].value))
     }
@@ -276,11 +276,16 @@ impl Memory {
         Ok(())
     }
 
+    /// Whether a block of so many `bytes` goes into quarantine when it is freed.
+    pub(crate) fn holds_back(scheduler: &Scheduler, bytes: usize) -> bool {
+        bytes <= BLOCK_BYTES_MAX && !scheduler.has(Switch::NoQuarantine)
+    }
+
     /// The program frees a `block`. Returns true if the block is now in quarantine, and false if the caller has to really free it.
     pub(crate) fn free(&mut self, scheduler: &mut Scheduler, block: Range<usize>) -> Result<bool, UseAfterFree> {
         self.frees = self.frees.saturating_add(1);
         self.access(scheduler, block.clone(), Access::Free)?;
-        let Some(quarantine) = self.quarantine.as_mut().filter(|_| block.len() <= BLOCK_BYTES_MAX) else {
+        let Some(quarantine) = self.quarantine.as_mut().filter(|_| Self::holds_back(scheduler, block.len())) else {
             self.forget(block);
             return Ok(false);
         };

@@ -54,7 +54,7 @@ impl Model {
         (self.words.get(atomic.range(), atomic.newest, self.clock_jumps, &mut self.threads), &mut self.threads)
     }
 
-    /// The running thread reads, writes or frees `range` without atomics.
+    /// The running thread reads, writes or frees `range` without atomics. Returns the earlier access that conflicts with that, if any.
     #[inline]
     pub(super) fn access(&mut self, range: Range<usize>, access: Access) -> Option<Conflict> {
         let found = self.shadow.access(range.clone(), access, self.threads.now(), self.threads.clock());

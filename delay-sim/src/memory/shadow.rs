@@ -90,7 +90,6 @@ type Page = [Cell; PAGE_BYTES / CELL_BYTES];
 
 #[derive(Clone)]
 pub(super) struct Shadow {
-    #[expect(clippy::vec_box, reason = "the list must grow without copying the pages")]
     pages: Vec<Box<Page>>,
     /// The index of each page, by its address divided by [`PAGE_BYTES`].
     indices: Table<usize, usize>,

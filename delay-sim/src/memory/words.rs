@@ -33,7 +33,7 @@ pub(super) struct Store {
 }
 
 impl Store {
-    fn note_use(&mut self, threads: &mut Threads, ordering: Ordering) {
+    fn remember_use(&mut self, threads: &mut Threads, ordering: Ordering) {
         let now = threads.now();
         if self.uses.iter().all(|earlier| earlier.thread != now.thread) {
             self.uses.push(now);
@@ -71,14 +71,14 @@ impl Word {
 
     /// The running thread reads the store of this `age`.
     pub(super) fn read(&mut self, threads: &mut Threads, age: usize, ordering: Ordering) {
-        self.stores[age].note_use(threads, ordering);
+        self.stores[age].remember_use(threads, ordering);
         threads.read(&self.stores[age].clock, ordering);
     }
 
     /// The running thread stores `value`. Only an update, which has read the newest store, continues a release sequence.
     pub(super) fn write(&mut self, threads: &mut Threads, value: u128, ordering: Ordering, is_update: bool) {
         let mut store = Store { value, ..Store::default() };
-        store.note_use(threads, ordering);
+        store.remember_use(threads, ordering);
         store.clock = threads.publish(ordering);
         if is_update {
             store.clock.join(&self.stores[0].clock);

@@ -12,15 +12,15 @@ use std::{mem, ptr};
 
 /// The signals that end an execution, each with the words of a report.
 const FATAL_SIGNALS: [(i32, &str); 5] = [
-    (libc::SIGABRT, "aborts (SIGABRT)"),
-    (libc::SIGSEGV, "accesses invalid memory (SIGSEGV)"),
-    (libc::SIGBUS, "accesses invalid memory (SIGBUS)"),
-    (libc::SIGILL, "executes an illegal instruction (SIGILL)"),
-    (libc::SIGFPE, "has an arithmetic exception (SIGFPE)"),
+    (libc::SIGABRT, "aborts (signal 6, SIGABRT)"),
+    (libc::SIGSEGV, "accesses invalid memory (signal 11, SIGSEGV)"),
+    (libc::SIGBUS, "accesses invalid memory (signal 7, SIGBUS)"),
+    (libc::SIGILL, "executes an illegal instruction (signal 4, SIGILL)"),
+    (libc::SIGFPE, "has an arithmetic exception (signal 8, SIGFPE)"),
 ];
 
-/// A register that is this close to the poison of freed memory is taken for a pointer from there, plus the offset of a field.
-const POISON_OFFSET_MAX: u64 = 1 << 16;
+/// An address that is this close to null or to poison is taken for such a pointer, plus the offset of a field.
+const FIELD_OFFSET_MAX: u64 = 1 << 16;
 
 /// A reading of the processor's counter takes up to this many nanoseconds. aws-lc gathers entropy from such jitter, and aborts
 /// if there is none.
@@ -72,12 +72,24 @@ fn registers(context: &libc::ucontext_t) -> (usize, usize, Vec<u64>) {
 }
 
 /// Adds the thread and the place of a fatal `signal` to the events.
-fn note_signal(sim: &mut Sim, signal: i32, context: &libc::ucontext_t) {
+fn note_signal(sim: &mut Sim, signal: i32, info: &libc::siginfo_t, context: &libc::ucontext_t) {
     let (instruction, frame, registers) = registers(context);
     let (site, stack) = frames::interrupted_place(instruction, frame);
     let words = FATAL_SIGNALS.iter().find(|(known, _)| *known == signal).map_or("", |(_, words)| words);
-    let has_poison = registers.iter().any(|value| value.abs_diff(u64::from_ne_bytes([POISON; 8])) < POISON_OFFSET_MAX);
-    let cause = if has_poison && signal != libc::SIGABRT { ", after it has read freed memory" } else { "" };
+    // SAFETY: the field is only read as a number.
+    let address = unsafe { info.si_addr() }.addr() as u64;
+    // x86 does not tell the address if it lies outside the address space, as poison does. A register then still holds the pointer.
+    let pointers = if info.si_code == libc::SI_KERNEL { registers } else { vec![address] };
+    // ARM ignores the highest byte of an address.
+    let is_poison =
+        |pointer: &u64| (pointer << 8 >> 8).abs_diff(u64::from_ne_bytes([POISON; 8]) >> 8) < FIELD_OFFSET_MAX;
+    let cause = match signal {
+        libc::SIGSEGV | libc::SIGBUS if pointers.iter().any(is_poison) => {
+            ", through a pointer that it has read from freed memory"
+        }
+        libc::SIGSEGV if info.si_code != libc::SI_KERNEL && address < FIELD_OFFSET_MAX => ", through a null pointer",
+        _ => "",
+    };
     // glibc has no frame pointers, so the stack of an abort may be lost. The thread's last step is then the best that is known.
     let site = if site.caller == 0 { sim.scheduler.me().site } else { site };
     memory::note_fatal(sim.scheduler, site, stack, &format!("{words}{cause}"));
@@ -110,7 +122,7 @@ unsafe extern "C" fn handle(signal: i32, info: *mut libc::siginfo_t, context: *m
     }
     if let Some(mut sim) = Sim::enter() {
         if !is_overflow && sim.scheduler.follows(Rule::FreedMemory) {
-            note_signal(&mut sim, signal, &*context);
+            note_signal(&mut sim, signal, &*info, &*context);
         }
         sim.answer();
     }

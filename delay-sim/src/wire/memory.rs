@@ -3,7 +3,7 @@
 use crate::text::record;
 
 record! {
-    /// The earlier access of a data race, or the free that a use after free has followed. It is the same in each run of one schedule.
+    /// The first access of a data race, or the call that freed memory which is later used. It is the same in each run of one schedule.
     #[derive(Copy, Default)]
     Culprit ':' {
         /// One byte that both accesses touch, or 0 if there is no culprit.

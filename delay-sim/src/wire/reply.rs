@@ -98,7 +98,7 @@ named! {
         Waits = "waits",
         /// A thread gets a fatal signal, or uses freed memory. The text of this and the next three kinds is a sentence without its subject.
         Fatal = "fatal",
-        /// One of the two accesses of a data race, or the free that a use after free has followed.
+        /// One of the two accesses of a data race, or the call that freed memory which is later used.
         Conflict = "conflict",
         /// An atomic operation that would prevent the data race if it had a stronger ordering.
         WeakOrdering = "weak-ordering",

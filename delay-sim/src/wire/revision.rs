@@ -98,6 +98,8 @@ pub enum Rule {
     /// Freed memory is poisoned and not reused at once, and a fatal signal has a thread and a place. In older traces the allocator
     /// reuses a block at once, and the title of a failure has only the number of its signal.
     FreedMemory,
+    /// `pthread_spin_lock` is a step, and waits like a mutex. In older traces it is passed on.
+    SpinLocks,
 }
 
 impl Rule {
@@ -132,7 +134,8 @@ impl Rule {
             | Self::Lookups
             | Self::IncidentsWithoutStacks
             | Self::SimulatedWakers
-            | Self::FreedMemory => 6,
+            | Self::FreedMemory
+            | Self::SpinLocks => 6,
         }
     }
 }

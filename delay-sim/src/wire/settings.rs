@@ -89,6 +89,10 @@ named! {
         DataRaces = "data-races",
         /// An atomic load may return an older value, where its ordering allows that. This needs the same build.
         StaleReads = "stale-reads",
+        /// Freed memory keeps its bytes while it is in quarantine. A test that passes only with this switch reads freed memory.
+        NoPoison = "no-poison",
+        /// Freed memory goes back to the allocator at once, for a test that relies on the addresses that the allocator returns.
+        NoQuarantine = "no-quarantine",
     }
 }
 

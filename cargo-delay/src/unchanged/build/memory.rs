@@ -75,7 +75,7 @@ pub(super) fn prepare_std(directory: &Path, config: &CargoConfig, toolchain: &To
     if path.exists() {
         return Ok(());
     }
-    let cached = cache::Entry::of("std", (&toolchain.version, &config.target, super::rustc::REVISION));
+    let cached = cache::Entry::of("std", (&toolchain.version, &config.target, OPERATIONS, ONLY_ATOMICS));
     let compile = || compile_std(config).inspect(|object| _ = cached.as_ref().map(|entry| entry.store(object)));
     let object = cached.as_ref().and_then(cache::Entry::load).map_or_else(compile, Ok);
     object

@@ -48,10 +48,7 @@ impl Session<'_> {
             return Ok(self.inconclusive(NO_TIME));
         }
         self.driver.runner.keep_next_run();
-        let settings = Risk::excluded(
-            Risk::MEMORY.iter().filter(|_| self.job.memory_obstacle.is_some()),
-            &Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? },
-        );
+        let settings = self.requested_settings()?;
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
@@ -118,6 +115,13 @@ impl Session<'_> {
             Ok(()) => self.conclude(survey),
             Err(stop) => self.stopped(stop),
         }
+    }
+
+    /// The settings that the user has asked for, without the checks of memory if this binary cannot have them.
+    fn requested_settings(&self) -> io::Result<Settings> {
+        let settings =
+            Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
+        Ok(Risk::excluded(Risk::MEMORY.iter().filter(|_| self.job.memory_obstacle.is_some()), &settings))
     }
 
     /// Turns the first risk that a pin has recorded into a failure of the test.

@@ -32,13 +32,14 @@ fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
 
     let outcome = run("test --lib --samples 400 --test-threads 1").ends_with(100);
     outcome.says(&[
-        "main accesses invalid memory (SIGSEGV), after it has read freed memory\n  at src/lib.rs:53",
+        "main accesses invalid memory (signal 11, SIGSEGV), through a pointer that it has read from freed memory\n  at src/lib.rs:53",
         "frees memory a second time\n  at src/lib.rs:68\n  earlier, ",
         "note: this value comes from freed memory",
+        "main accesses invalid memory (signal 11, SIGSEGV), through a null pointer",
         "main uses an atomic in freed memory\n  at src/lib.rs:58",
         "earlier, thread 1 frees the memory, at src/lib.rs:42",
         "treats all atomics as SeqCst; --check-memory checks both",
-        "5 passed, 4 failed",
+        "6 passed, 6 failed",
     ]);
 
     let outcome = run("test --check-memory --samples 200 --test-threads 1 --skip fails_").ends_with(0);
@@ -46,8 +47,8 @@ fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
     outcome.says(&[
         "is_stale_without_a_full_fence: weak-memory",
         "reads a stale value, at src/lib.rs:85",
-        "stores 1 with Release, but",
-        "later reads 0, at src/lib.rs:83",
+        "stores 1 with Release, which",
+        "misses, at src/lib.rs:83",
         "passes_with_a_full_fence: 400 schedules, data races and stale reads checked in 200",
         "races_under_a_read_lock: data-race",
         "data race in Shared::increment",

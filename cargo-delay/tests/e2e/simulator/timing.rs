@@ -95,7 +95,7 @@ fn a_failure_that_is_set_aside_is_counted_named_and_replays() {
 
 #[test]
 fn a_fatal_signal_is_never_set_aside() {
-    explore(&TIMED, "aborts_at").ends_with(0).says(&["RISK", "killed by signal 6"]);
+    explore(&TIMED, "aborts_at").ends_with(0).says(&["RISK", "main aborts (signal 6, SIGABRT)\n  at src/timing.rs:"]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::{Story, lines::Line, page::Part};
 use crate::unchanged::{code_map::short_name, explore::names::Names};
-use delay_driver::execution::{Execution, Failure};
+use delay_driver::execution::Failure;
 use delay_sim::wire::{Effect, Event, Kind};
 
 /// How a panic's message shows poisoned memory: in hexadecimal, as 64 and 32 bits with and without a sign, and as bytes.
@@ -10,16 +10,6 @@ const POISONED_VALUES: [&str; 6] =
     ["dededede", "16059518370053021406", "-2387225703656530210", "3739147998", "-555819298", "222, 222, 222, 222"];
 
 const POISON_NOTE: &str = "  note: this value comes from freed memory, which the simulator fills with the byte 0xde";
-
-/// The index of the event at which an `execution` has a data race or dies, if that is its failure.
-pub(super) fn failing_event(execution: &Execution, events: &[Event]) -> Option<usize> {
-    let kind = match execution.failure()? {
-        Failure::DataRace => Kind::Conflict,
-        Failure::FreedMemory | Failure::Signal(_) => Kind::Fatal,
-        _ => return None,
-    };
-    events.iter().rposition(|event| event.kind == kind)
-}
 
 /// The functions that have made the accesses of a data race or of a use after free, in an order that does not depend on the schedule.
 pub(crate) fn accessing_functions(names: &Names, events: &[Event]) -> String {
@@ -88,7 +78,7 @@ impl Story<'_> {
             self.execution.taken.iter().any(|taken| (taken.step, taken.effect) == (line.event.step, Effect::StaleRead))
         };
         parts.extend(self.lines_of(Kind::Deviation).filter(is_stale).map(|line| self.evidence("", line)));
-        parts.extend(self.lines_of(Kind::MissedStore).map(|line| self.evidence("missed store: ", line)));
+        parts.extend(self.lines_of(Kind::MissedStore).map(|line| self.evidence("", line)));
         self.violation.extend(parts);
     }
 }

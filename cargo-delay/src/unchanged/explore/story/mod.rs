@@ -71,7 +71,7 @@ impl<'a> Story<'a> {
             }
             _ => None,
         };
-        let end = last.map(|(at, _)| at).or_else(|| memory::failing_event(execution, events));
+        let end = last.map(|(at, _)| at).or_else(|| failing_event(execution, events));
         let events = &events[..end.map_or(events.len(), |at| at + 1)];
         let cause = events.iter().find(|event| event.kind == Kind::Panic && !usual.contains(&event.site.caller));
         let last = last.map(|(_, event)| event);
@@ -171,6 +171,16 @@ impl<'a> Story<'a> {
     pub(super) fn title_with_place(&self) -> String {
         self.first_panic.map_or_else(|| self.title(), |panic| format!("{}, at {}", self.title(), self.panic(panic).0))
     }
+}
+
+/// The index of the event at which an `execution` has a data race or dies, if that is its failure.
+fn failing_event(execution: &Execution, events: &[Event]) -> Option<usize> {
+    let kind = match execution.failure()? {
+        Failure::DataRace => Kind::Conflict,
+        Failure::FreedMemory | Failure::Signal(_) => Kind::Fatal,
+        _ => return None,
+    };
+    events.iter().rposition(|event| event.kind == kind)
 }
 
 /// Such as "a, b and c".
