@@ -74,7 +74,7 @@ async fn tokio_second_wake() {
     task.await.unwrap();
 }
 
-/// The orderings of arc-swap 1.8.2 let a writer free a value that a reader still holds (arc-swap's issue 198).
+/// In arc-swap 1.9.0, a writer's failing compare-and-swap can miss a reader, whose value is then freed (arc-swap's issue 204).
 #[test]
 fn arc_swap_load() {
     let shared = arc_swap::ArcSwap::from_pointee(0_usize);
