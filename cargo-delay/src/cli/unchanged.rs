@@ -11,6 +11,7 @@ use std::{collections::BTreeSet, slice, sync::LazyLock};
 // No doc comment: clap would take it for the command's.
 #[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Options for unchanged tests")]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct UnchangedArgs {
     /// Fail the run on these kinds of RISK. --strict fails it on all kinds.
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]

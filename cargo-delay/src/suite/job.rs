@@ -22,6 +22,7 @@ pub(crate) const JOB_ENV: &str = "CARGO_DELAY_UNCHANGED_TEST";
 
 /// An unchanged test, and how to explore it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Job {
     pub(crate) binary: PathBuf,
     pub(crate) binary_id: String,

@@ -125,32 +125,36 @@ fn outcomes(program: &[&[Op]]) -> BTreeSet<Outcome> {
     outcomes
 }
 
-/// Two or three threads with six instructions in all. Each write has a value of its own.
+/// Two or three threads with up to six instructions in all. Each write has a value of its own.
+///
+/// Uniformly random programs seldom have a forbidden outcome. So most orderings are strong, and a thread mostly changes words at each step.
 fn random_program(seed: u64) -> Vec<Vec<Op>> {
-    let threads = 2 + seed as usize % 2;
-    let op = |index: usize| {
-        let draw = |salt, limit: usize| mix(mix(seed, index as u64), salt) as usize % limit;
-        let pick = |salt, orderings: &[Ordering]| orderings[draw(salt, orderings.len())];
-        let (word, value) = (draw(0, WORDS), index as u8 + 1);
-        let (load, update) =
-            (pick(1, &[Relaxed, Acquire, SeqCst]), pick(2, &[Relaxed, Acquire, Release, AcqRel, SeqCst]));
+    let lengths: &[usize] = [&[2, 2][..], &[2, 3], &[3, 3], &[2, 1, 2]][seed as usize % 4];
+    let op = |thread: usize, index: usize| {
+        let draw = |salt, limit: usize| mix(mix(seed, (3 * thread + index) as u64), salt) as usize % limit;
+        let pick = |salt, weaker: &[Ordering]| *weaker.get(draw(salt, 3 * weaker.len())).unwrap_or(&SeqCst);
+        let word = (index + usize::from(thread > 0) + usize::from(draw(0, 6) == 0)) % WORDS;
+        let (value, load, update) =
+            ((3 * thread + index + 1) as u8, pick(1, &[Relaxed, Acquire]), pick(2, &[Relaxed, Acquire, Release]));
         match draw(3, 12) {
             0..=2 => Op::Load(word, load),
-            3..=5 => Op::Store(word, value, pick(4, &[Relaxed, Release, SeqCst])),
+            3..=5 => Op::Store(word, value, pick(4, &[Relaxed, Release])),
             6 => Op::Swap(word, value, update),
             7 => Op::Exchange(word, [draw(5, 2) as u8, value], [update, load]),
-            8 | 9 => Op::Fence(pick(6, &[Acquire, Release, AcqRel, SeqCst, SeqCst])),
-            10 => Op::Plain(Access::Read),
-            _ => Op::Plain(Access::Write),
+            _ if index == 1 && lengths[thread] == 3 => Op::Fence(pick(6, &[Acquire, Release, AcqRel])),
+            8 => Op::Plain(Access::Read),
+            9 => Op::Plain(Access::Write),
+            _ if index == 0 => Op::Store(word, value, SeqCst),
+            _ => Op::Load(word, SeqCst),
         }
     };
-    (0..6).map(op).collect::<Vec<_>>().chunks(6 / threads).map(<[Op]>::to_vec).collect()
+    lengths.iter().enumerate().map(|(thread, length)| (0..*length).map(|index| op(thread, index)).collect()).collect()
 }
 
 #[test]
 fn random_programs_have_no_outcome_or_race_that_the_standard_forbids() {
     let (mut weak_outcomes, mut races, mut ordered) = (0, 0, 0);
-    for seed in 0..500 {
+    for seed in 0..1_200 {
         let program = random_program(seed);
         let threads: Vec<&[Op]> = program.iter().map(Vec::as_slice).collect();
         let (allowed, seen) = (axioms::outcomes(&threads), outcomes(&threads));
