@@ -90,7 +90,7 @@ impl Run {
         match op {
             Op::Load(word, ordering) => return self.after_load(thread, word, ordering, None),
             Op::Store(word, value, ordering) => {
-                self = self.after(thread, word, Operation::Store(value.into()), ordering)
+                self = self.after(thread, word, Operation::Store(value.into()), ordering);
             }
             Op::Swap(word, value, ordering) => self = update(&self, word, value, ordering),
             Op::Increment(word, ordering) => self = update(&self, word, self.outcome.memory[word] + 1, ordering),
@@ -102,7 +102,7 @@ impl Run {
             Op::Fence(ordering) => self.model.threads.fence(ordering),
             Op::Plain(access) => self.outcome.has_race |= self.model.access(PLAIN, access).is_some(),
             Op::OnlyIf(value) if self.outcome.reads[thread].last() != Some(&value) => {
-                self.positions[thread] = usize::MAX
+                self.positions[thread] = usize::MAX;
             }
             Op::OnlyIf(_) => {}
         }
