@@ -39,7 +39,7 @@ fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
         "main uses an atomic in freed memory\n  at src/lib.rs:58",
         "earlier, thread 1 frees the memory, at src/lib.rs:42",
         "treats all atomics as SeqCst; --check-memory checks both",
-        "6 passed, 6 failed",
+        "6 passed (1 sequential), 6 failed",
     ]);
 
     let outcome = run("test --check-memory --samples 200 --test-threads 1 --skip fails_").ends_with(0);
