@@ -9,7 +9,7 @@
 //!    in every schedule on several threads (`phases.rs`). Or a serial order gives the outcome of the race (`serial.rs`), or the
 //!    failure is gone in real time (`rechecks.rs`).
 //!
-//! A fatal signal, a use of freed memory and a data race are never set aside.
+//! Neither rule applies to a fatal signal, a use of freed memory or a data race, which are bugs under any condition.
 
 use crate::{
     driver::{Driver, Runner},

@@ -208,7 +208,7 @@ impl Statement {
         let late = survey.late.iter().map(|it| (it, "with a slow task, ", denies_lateness));
         let yields = survey.yields.iter().map(|it| (it, "with forced yields, ", survey.is_denied(Risk::Yields)));
         let denies_memory = Risk::MEMORY.into_iter().any(|risk| survey.is_denied(risk));
-        let memory = survey.memory.iter().map(|it| (it, "with the checks of memory, ", denies_memory));
+        let memory = survey.memory.iter().map(|it| (it, "with --check-memory, ", denies_memory));
         for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late).chain(yields).chain(memory)
         {
             let missing = missing_baseline(searched.sampler.coverage(), !self.has_partial_baseline);

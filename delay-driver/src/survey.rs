@@ -315,8 +315,8 @@ impl Survey {
     }
 }
 
-/// Repeats a `finding` of another search with the check for data races. If the execution fails after a race or a use of freed memory,
-/// it replaces that of the finding, because its report shows both accesses.
+/// Repeats a `finding` of another search with the check for data races. If the new execution fails after a race or a use of freed
+/// memory, the finding takes that execution, because its report shows both accesses.
 fn explain_by_memory<R: Runner>(driver: &mut Driver<R>, finding: &mut Finding) -> io::Result<()> {
     let Settings { scenario: None, incident: None, .. } = finding.schedule.settings else { return Ok(()) };
     if finding.execution.culprit().is_none() {

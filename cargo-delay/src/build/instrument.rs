@@ -26,6 +26,20 @@ pub(crate) const ONLY_ATOMICS: [&str; 2] =
 /// Adds the hooks after the passes of the profile.
 pub(crate) const HOOKED: [&str; 3] = [TSAN_PASSES, ONLY_ATOMICS[0], ONLY_ATOMICS[1]];
 
+/// The operations for which the pass has hooks. A hook has a name such as `__tsan_atomic32_load`.
+pub(crate) const OPERATIONS: [&str; 10] = [
+    "load",
+    "store",
+    "exchange",
+    "compare_exchange_val",
+    "fetch_add",
+    "fetch_sub",
+    "fetch_and",
+    "fetch_or",
+    "fetch_xor",
+    "fetch_nand",
+];
+
 const SIMPLIFY: &str = "sroa,early-cse<memssa>,instcombine<no-verify-fixpoint>,simplifycfg,\
     sroa,memcpyopt,dse,instcombine<no-verify-fixpoint>,simplifycfg";
 

@@ -26,7 +26,7 @@ pub(crate) struct CargoArgs {
     /// The tests are built for a debugger.
     #[arg(skip)]
     pub(crate) is_debugged: bool,
-    /// The unchanged tests are built with the hooks that `--check-memory` needs.
+    /// Whether to build the ordinary tests with the extra hooks of `--check-memory`: on plain accesses, and in std.
     #[arg(skip)]
     pub(crate) checks_memory: bool,
     /// The ids of the binaries that need a fast build for their random incidents.

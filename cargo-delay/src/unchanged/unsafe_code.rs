@@ -25,7 +25,7 @@ fn has_atomic_assembly(source: &str) -> bool {
     mentions(source, &["asm!", "_mm_mfence"]) && mentions(source, &ATOMIC_INSTRUCTIONS)
 }
 
-/// Says which of the `files` has atomic operations in assembly, if one has. `root` is the directory of the workspace.
+/// Returns a message that names the first of the `files` with atomic operations in assembly. Paths are shown relative to `root`.
 pub(super) fn find_assembly(files: &BTreeSet<PathBuf>, root: &str) -> Option<String> {
     let suspects =
         files.iter().filter(|file| fs::read_to_string(file).is_ok_and(|source| has_atomic_assembly(&source)));

@@ -21,7 +21,7 @@ use crate::{
 use libc::{c_void, pthread_t, timespec};
 use std::{ptr, sync::LazyLock};
 
-const NO_HOOKS_IN_STD: &str = "the checks of memory need hooks in std, which this build of the test lacks";
+const NO_HOOKS_IN_STD: &str = "the schedule needs --check-memory, and this test was not built for that";
 
 type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
 

@@ -88,7 +88,8 @@ pub(super) fn on_atomic_in_std<T: Into<u128>>(
 }
 
 impl Request<'_> {
-    /// Performs the operation, and tells the checks of memory. Only the `call` of a bare atomic can be a stale read, whose value this returns.
+    /// Performs the operation, and tells the checks of memory. Returns the older value if the schedule makes it a stale read. That needs
+    /// a `call`, which is given only if the program uses the atomic itself, and not through a lock or a channel.
     #[inline]
     fn complete(self, sim: &mut Sim, call: Option<Call>) -> Option<u128> {
         let Self { address, bytes, verb, orderings, peek, perform } = self;

@@ -177,7 +177,7 @@ pub(crate) fn panicking_stack() -> Addresses {
     stack_of(callers().skip_while(|(_, code)| *code < Code::Crate))
 }
 
-/// The site and the stack of the present call, also in a table of waiting threads.
+/// The place in the program that has called the simulator, and its callers. Unlike [`walk`], this looks past `parking_lot_core`.
 pub(crate) fn place() -> (Site, Addresses) {
     place_of(callers())
 }

@@ -1,7 +1,8 @@
 //! Collects the events that explain a finding in a narrated execution: the earlier access, and the orderings that are too weak.
 //!
 //! A stack for every access would cost too much. So an execution that finds a conflict only names the [`Culprit`], and the driver
-//! runs the schedule again. The second execution watches for that access, and records its stack.
+//! runs the schedule again. The second execution watches for that access, and records its stack. In this file, *the culprit* is
+//! always that earlier access.
 
 use super::{
     clocks::{Clock, Moment, acquires},
@@ -18,7 +19,7 @@ use std::{collections::BTreeSet, ops::Range, sync::atomic::Ordering};
 /// A report shows a stored value up to this number. Larger values may be addresses, which differ between builds.
 const SHOWN_VALUE_MAX: u128 = 4_096;
 
-/// Returns the site and the stack of the present call.
+/// A function that walks the stack, and returns the place in the program that has called the simulator, with its callers.
 pub(crate) type Locate = fn() -> (Site, Addresses);
 
 /// A recorded operation that a report may have to show. Other types refer to a witness by its index in [`Evidence::witnesses`].
@@ -37,7 +38,7 @@ pub(super) enum Action {
 }
 
 impl Action {
-    /// The predicate of a sentence whose subject is the thread.
+    /// The words that follow the name of the thread in a report, such as "reads 8 bytes".
     pub(super) fn text(self) -> String {
         match self {
             Self::Plain(Access::Free, _) => "frees the memory".to_owned(),
@@ -56,15 +57,15 @@ fn shown(value: u128) -> String {
     if value <= SHOWN_VALUE_MAX { value.to_string() } else { "a value".to_owned() }
 }
 
-/// A store that happens after the culprit.
+/// An atomic store that comes after the culprit, so that a thread which reads the store could be ordered after the culprit too.
 #[derive(Clone, Copy)]
 struct Carrier {
     witness: usize,
-    /// An acquire load of the store is ordered after the culprit.
+    /// The store has a release ordering or follows a release fence, so an acquire load is enough to get that order.
     is_released: bool,
 }
 
-/// A load that has read a [`Carrier`], and would be ordered after the culprit if the orderings were stronger.
+/// An atomic store and a load of its value that would prevent the data race, if the store released and the load acquired.
 struct WeakLink {
     reader: Moment,
     /// The index of the store's [`Witness`], if the store does not release.
@@ -116,7 +117,7 @@ impl Evidence {
         scheduler.history.log.evidence.push((*position, Entry { kind, ..*entry }, action.text() + remark));
     }
 
-    /// Whether this access may be the watched one. A culprit without an epoch is any free of its address.
+    /// Whether this access may be the culprit. After a use of freed memory the epoch is 0, and any free of the address matches.
     #[inline]
     pub(super) fn watches(&self, range: &Range<usize>, access: Access, now: Moment) -> bool {
         let Culprit { address, thread, epoch, writes } = self.watched;
@@ -126,7 +127,12 @@ impl Evidence {
 
     /// Takes the present operation for the culprit, in place of any earlier one.
     pub(super) fn note_culprit(&mut self, scheduler: &mut Scheduler, action: Action) {
-        self.culprit = Some(self.witness(scheduler, self.watched.address, action));
+        let latest = self.witness(scheduler, self.watched.address, action);
+        // A loop can repeat the access without end, so the latest one overwrites the record of the one before.
+        match self.culprit {
+            Some(earlier) => _ = self.witnesses.swap_remove(earlier),
+            None => self.culprit = Some(latest),
+        }
         self.carriers.clear();
         self.links.clear();
     }
@@ -136,7 +142,8 @@ impl Evidence {
         self.culprit.is_some() && self.watched.epoch != 0
     }
 
-    /// Notes whether the atomic operation of this `witness` passes the culprit on, or fails to. `atomic` has the value after that operation.
+    /// Records the atomic operation of this `witness` if it is a [`Carrier`], or if it is the load of a [`WeakLink`]. `atomic` has the
+    /// value after that operation.
     pub(super) fn follow(&mut self, model: &mut Model, atomic: Atomic, witness: usize, before: Moment) {
         let Action::Atomic(operation, ordering) = self.witnesses[witness].action else { return };
         let culprit = Moment { thread: self.watched.thread, epoch: self.watched.epoch };

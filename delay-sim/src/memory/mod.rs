@@ -3,7 +3,8 @@
 //! Freed memory is poisoned in every execution that is not an incident. The other two checks need a build with hooks on plain accesses and
 //! in std, and a [`Switch`] each. Neither check adds a step, except for the choice at a load that may be stale.
 //!
-//! Invariant: where we cannot see how two threads synchronise, we assume that they do. That can hide a finding, but never invents one.
+//! Where the hooks cannot see how two threads synchronise, as in the kernel, the checks assume that they do. That can hide a finding.
+//! Atomics in C code are the exception: the checks do not notice them at all.
 
 mod clocks;
 mod evidence;
@@ -64,7 +65,7 @@ pub(crate) struct Memory {
 impl Memory {
     /// `thread` is the key of the running thread.
     pub(crate) fn new(scheduler: &Scheduler, thread: usize, locate: Locate) -> Self {
-        // Incidents have to be fast, and a narrated incident has to get the same addresses as a light one.
+        // Random incidents skip the poison for speed. Their replays skip it too, or `malloc` would return other addresses.
         let poisons = scheduler.follows(Rule::FreedMemory) && !scheduler.is_incident;
         let mut memory = Self {
             model: scheduler.schedule.settings.checks_memory().then(Box::default),
@@ -127,7 +128,7 @@ impl Memory {
         self.release(key);
     }
 
-    /// The simulator has ordered the running thread after all others, in place of a lock or a join of the real program.
+    /// Orders the running thread after all that any thread has done. This stands in for a lock or a join that the simulator has replaced.
     pub(crate) fn acquire_all(&mut self) {
         self.with_threads(|threads| {
             let everything = threads.publish_all();
@@ -190,8 +191,8 @@ impl Memory {
         }
     }
 
-    /// Lets the schedule choose an older store for a load at `site`, and returns that store's age and value. A compare-and-swap can
-    /// only fail with an older value, so it passes the value that it `expects`.
+    /// Lets the schedule choose an older store for a load at `site`, and returns that store's age and value. For a compare-and-swap,
+    /// `expects` is the expected value. That value is not offered, because only a compare-and-swap that fails can be stale.
     pub(crate) fn choose_stale(
         &mut self,
         scheduler: &mut Scheduler,
@@ -235,8 +236,10 @@ impl Memory {
         if self.evidence.watches(&atomic.range(), operation.access(), now) {
             self.evidence.note_culprit(scheduler, action);
         }
+        // Witnesses share the limit of the log, whose events they are shown among.
+        let is_logged = scheduler.limits.is_narrated && scheduler.history.log.has_room();
         let is_needed = is_bare && (operation.access().writes() || self.evidence.follows_links());
-        if let Some(model) = self.model.as_mut().filter(|_| is_needed && scheduler.limits.is_narrated) {
+        if let Some(model) = self.model.as_mut().filter(|_| is_needed && is_logged) {
             let (witness, mut after) = (self.evidence.witness(scheduler, atomic.address, action), atomic);
             if let Operation::Store(value) | Operation::Update(value) = operation {
                 after.newest = value;

@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, ops::Range};
 
-/// Fills freed memory. Eight of these bytes are no valid pointer, and one is no `bool` and no valid UTF-8 on its own.
+/// Fills freed memory. Memory that is full of this byte is not a valid pointer, `bool` or UTF-8 string.
 pub(crate) const POISON: u8 = 0xde;
 
 /// A larger block returns to the allocator at once.

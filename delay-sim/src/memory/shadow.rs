@@ -1,6 +1,6 @@
 //! Remembers the latest accesses to each eight bytes of memory, and finds the pairs that are a data race.
 //!
-//! Invariant: where room is saved, an access is forgotten. That can hide a race, but never invents one.
+//! Invariant: when a limit is reached, accesses are forgotten. That can hide a race, but cannot cause a false alarm.
 
 use super::clocks::{Clock, Moment};
 use crate::history::table::Table;

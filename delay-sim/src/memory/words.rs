@@ -1,6 +1,7 @@
 //! The recent stores to each atomic word, and which of them a load may still read.
 //!
-//! Real memory holds the newest value, and stores are ordered as they execute. A load may not go behind a store that was written or read:
+//! Real memory holds the newest value, and stores are ordered as they execute. A load may not return an older value than that of a store
+//! which was written or read:
 //!
 //! - by anything that happens before the load;
 //! - if the load is `SeqCst`: by an earlier `SeqCst` access, or before an earlier `SeqCst` fence;

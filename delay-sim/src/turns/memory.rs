@@ -27,7 +27,7 @@ pub(crate) fn poisons() -> bool {
     POISONS.load(Relaxed)
 }
 
-/// The simulator, if the present execution checks for data races or tries stale reads.
+/// Like [`Sim::enter`], but returns `None` at once unless this execution checks for data races or tries stale reads.
 #[inline]
 pub(crate) fn enter_model() -> Option<Sim> {
     if HAS_MODEL.load(Relaxed) { Sim::enter() } else { None }

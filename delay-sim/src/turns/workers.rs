@@ -53,7 +53,7 @@ impl Threads {
             let runtime = scheduler.processes[process].job.map_or(0, |job| job.runtime);
             let idle = self.idle_workers.entry(runtime).or_default();
             // One explorer changes workers for each poll, which shows thread-locals that are kept across an await.
-            // The checks of memory do so too, because two polls on one worker never race.
+            // `--check-memory` changes workers too, because two polls on the same worker are ordered and could show no data race.
             let settings = &scheduler.schedule.settings;
             let changes_worker = settings.explorer == Explorer::Prr || settings.checks_memory();
             let is_last = idle.len() == 1 && workers.borrows_threads(runtime);

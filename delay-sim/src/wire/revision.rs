@@ -96,7 +96,7 @@ pub enum Rule {
     /// In an incident, the eventfd that wakes a runtime is simulated. In older traces it is real, so epoll reports it first.
     SimulatedWakers,
     /// Freed memory is poisoned and not reused at once, and a fatal signal has a thread and a place. In older traces the allocator
-    /// reuses a block at once, and the title of a failure has only the number of its signal.
+    /// reuses a block at once, and a crash is reported only as "killed by signal 11".
     FreedMemory,
     /// `pthread_spin_lock` is a step, and waits like a mutex. In older traces it is passed on.
     SpinLocks,

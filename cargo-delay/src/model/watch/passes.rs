@@ -11,20 +11,7 @@
 //! delay replay --debugger` builds your packages at your profile's level, because a debugger can show their variables
 //! only at level 0.
 
-use crate::build::instrument::{HOOKED, ONLY_ATOMICS, OPTIMISED, optimising_passes};
-
-const OPERATIONS: [&str; 10] = [
-    "load",
-    "store",
-    "exchange",
-    "compare_exchange_val",
-    "fetch_add",
-    "fetch_sub",
-    "fetch_and",
-    "fetch_or",
-    "fetch_xor",
-    "fetch_nand",
-];
+use crate::build::instrument::{HOOKED, ONLY_ATOMICS, OPERATIONS, OPTIMISED, optimising_passes};
 
 pub(super) fn unoptimised() -> impl Iterator<Item = String> {
     HOOKED.into_iter().chain(["-Copt-level=0"]).map(str::to_owned)

@@ -9,7 +9,7 @@
 use crate::build::{
     cache,
     cargo_config::CargoConfig,
-    instrument::{HOOKED, ONLY_ATOMICS},
+    instrument::{HOOKED, ONLY_ATOMICS, OPERATIONS},
     toolchain::Toolchain,
     wrapper::{is_local, is_optimised, links, write},
 };
@@ -31,17 +31,14 @@ pub(crate) const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-li
 /// The object with hooks, in the directory `build`, which is emptied when the toolchain changes.
 const STD_OBJECT: &str = "hooked-std.o";
 
-/// The pass hooks plain accesses only in functions that have the attribute. So only the second run of the pass does that.
+/// LLVM's pass hooks plain accesses only in functions that are marked `sanitize_thread`. The mark is added between the two runs of the
+/// pass, so each access gets one hook.
 const PLAIN_HOOKS: [&str; 4] = [
     "-Cpasses=function(tsan,atomic-expand) forceattrs function(tsan)",
     "-Cllvm-args=-force-attribute=sanitize_thread",
     "-Cllvm-args=-tsan-distinguish-volatile",
     ONLY_ATOMICS[0],
 ];
-
-/// The ends of the names of LLVM's hooks for atomic operations.
-const OPERATIONS: &str =
-    "load store exchange compare_exchange_val fetch_add fetch_sub fetch_and fetch_or fetch_xor fetch_nand";
 
 /// Adds what each crate of this build needs to its `words`: cargo's usual codegen units, and the object of std if the crate is linked.
 pub(super) fn adapt(words: &mut Vec<OsString>, directory: &Path) {
@@ -136,10 +133,11 @@ fn compile_std(config: &CargoConfig) -> io::Result<Vec<u8>> {
     let only_atomics = ONLY_ATOMICS.map(|flag| flag.replace("-Cllvm-args", "--mllvm"));
     let options = ["--lto-newpm-passes=function(tsan)".to_owned()].into_iter().chain(only_atomics);
     link(&extract_bitcode(&libraries, scratch.path())?, &hooked, options.collect())?;
-    // These hooks are no steps, so they need names of their own. The linker renames only the symbols that its inputs already have.
+    // The simulator must tell std's hooks from the others, because they take no step. Renaming them needs a second link, since
+    // `--wrap` misses the symbols that the pass adds during the first.
     let wraps = [8, 16, 32, 64]
         .iter()
-        .flat_map(|bits| OPERATIONS.split(' ').map(move |name| format!("--wrap=__tsan_atomic{bits}_{name}")));
+        .flat_map(|bits| OPERATIONS.map(move |name| format!("--wrap=__tsan_atomic{bits}_{name}")));
     link(&[hooked], &renamed, wraps.collect())?;
     fs::read(renamed)
 }

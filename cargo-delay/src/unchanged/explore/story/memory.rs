@@ -35,7 +35,7 @@ impl Story<'_> {
         format!("  {label}{} {}{place}", line.task, line.text).into()
     }
 
-    /// Both accesses of the data race, and the operations that fail to order them.
+    /// The lines of a report for the two accesses of the data race, and for the atomic operations whose orderings are too weak.
     fn racing_accesses(&self) -> Vec<Part> {
         let mut parts: Vec<_> = self.lines_of(Kind::Conflict).map(|line| self.evidence("", line)).collect();
         let accesses = parts.len();
