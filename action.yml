@@ -35,7 +35,7 @@ runs:
         ARGS: ${{ inputs.args }}
     # The hidden entries are the builds. The others are traces, which must not reach the next run's artifact.
     - id: cache
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v6
       with:
         path: ${{ steps.before.outputs.directory }}/.*
         key: ${{ steps.before.outputs.key }}
@@ -52,12 +52,12 @@ runs:
         DIRECTORY: ${{ steps.before.outputs.directory }}
         KEY: ${{ steps.before.outputs.key }}
     - if: ${{ !cancelled() && steps.test.outputs.key && steps.test.outputs.key != steps.cache.outputs.cache-matched-key }}
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         path: ${{ steps.before.outputs.directory }}/.*
         key: ${{ steps.test.outputs.key }}
     - if: ${{ always() && steps.before.outputs.directory }}
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ inputs.artifact-name }}
         if-no-files-found: ignore

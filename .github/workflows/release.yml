@@ -1,4 +1,4 @@
-# Publishes the command's archives for a tag such as v0.5.0.
+# Publishes the command's archives for a tag such as v0.6.0.
 name: Release
 
 on:
@@ -34,7 +34,7 @@ jobs:
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
         env:
           DEBIAN_FRONTEND: noninteractive
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: .ci/archive dist "$GITHUB_REF_NAME"
       # A requirement without a number, such as GLIBC_ABI_DT_RELR, sorts last and fails too.
       - name: Check that the binary needs no newer glibc
@@ -48,7 +48,7 @@ jobs:
           "$RUNNER_TEMP/cargo-delay" delay --help
         env:
           SUPPORTED: GLIBC_2.35
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.os }}
           path: dist/
@@ -59,7 +59,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: dist
           merge-multiple: true

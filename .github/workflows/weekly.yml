@@ -27,7 +27,7 @@ jobs:
     env:
       RUSTUP_TOOLCHAIN: ${{ matrix.toolchain }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       # The packages of the end-to-end tests copy this lockfile, and build offline.
       - run: cargo update tokio tokio-macros && cargo fetch
@@ -41,7 +41,7 @@ jobs:
     env:
       RUSTUP_TOOLCHAIN: "1.95"
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       # The failures that our tests provoke must not become annotations.
       - run: env -u GITHUB_ACTIONS .ci/test weekly

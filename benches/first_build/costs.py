@@ -3,7 +3,7 @@
 
 install     `cargo install`
 first-test  the README's #[delay_test] under `cargo delay test`, up to its report
-readme      the README's two commands, in a fresh copy of the repository
+readme      the README's two commands, one after the other, in a fresh copy of the repository
 service     `cargo test --no-run` in the project of --service, and then its build for the simulator
 
 A contestant is a git revision, or `.` for the working tree. Contestants take turns, and ratios are to the first.
@@ -66,9 +66,9 @@ class Contestant:
         crate = self.write_crate(self.blocks("toml")[0].replace("../delay", str(self.tree)), self.blocks("rust")[0])
         return run([*self.delay, "test"], crate, self.empty("first-test"), code=100)
 
-    def readme(self) -> float:
+    def readme(self) -> list[float]:
         target = self.empty("readme")
-        return sum(run(shlex.split(line, comments=True), self.tree, target) for line in self.blocks("sh")[-1].splitlines())
+        return [run(shlex.split(line, comments=True), self.tree, target) for line in self.blocks("sh")[-1].splitlines()]
 
     def service(self, project: Path) -> list[float]:
         plain, target = run(["cargo", "test", "--no-run"], project, self.empty("plain")), self.empty("instrumented")
@@ -92,9 +92,13 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         contestants = [Contestant(name, (options.keep or Path(scratch)).resolve()) for name in options.contestants]
         print(" | ".join(options.contestants))
-        for name, measure in zip(COSTS, (Contestant.install, Contestant.first_test, Contestant.readme)):
+        for name, measure in zip(COSTS, (Contestant.install, Contestant.first_test)):
             if name in chosen:
                 print_row(name, [measure(contestant) for contestant in contestants])
+        if "readme" in chosen:
+            times = [contestant.readme() for contestant in contestants]
+            print_row("the tour", [tour for tour, _ in times])
+            print_row("the tour and tests", [sum(both) for both in times])
         if "service" in chosen and options.service:
             for contestant in contestants:
                 print_row("plain | instrumented", contestant.service(options.service))

@@ -5,7 +5,7 @@
 use crate::{
     allowance,
     budget::Budget,
-    driver::{Driver, Runner},
+    driver::Driver,
     phases::may_use_several_threads,
     random_incidents::{self, Incidents},
     risk::{Risk, Search},
@@ -31,7 +31,7 @@ impl Spent {
 /// The number of the first failing schedule of the strategy `name`, within the budget's samples and the work of a default search.
 ///
 /// The strategy `none` runs only the default schedule of each phase.
-pub fn first_failure<R: Runner>(driver: &mut Driver<R>, survey: &Survey, name: &str) -> io::Result<Option<u64>> {
+pub fn first_failure(driver: &mut Driver, survey: &Survey, name: &str) -> io::Result<Option<u64>> {
     if name == "incidents" {
         return first_failing_incident(driver, survey);
     }
@@ -52,7 +52,7 @@ pub fn first_failure<R: Runner>(driver: &mut Driver<R>, survey: &Survey, name: &
     Ok(None)
 }
 
-fn first_failing_incident<R: Runner>(driver: &mut Driver<R>, survey: &Survey) -> io::Result<Option<u64>> {
+fn first_failing_incident(driver: &mut Driver, survey: &Survey) -> io::Result<Option<u64>> {
     if !random_incidents::applies(&survey.first) {
         return Ok(None);
     }

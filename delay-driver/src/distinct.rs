@@ -1,7 +1,7 @@
 //! Lets a search go on after a finding, and stop only at failures that are new.
 
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::Execution,
     minimise::{Finding, confirm},
     risk::Risk,
@@ -11,7 +11,7 @@ use crate::{
 use delay_sim::wire::{Schedule, Settings};
 use std::io;
 
-impl<R: Runner> Driver<R> {
+impl Driver {
     pub(crate) fn has_known_failures(&self) -> bool {
         !self.known.signatures.is_empty()
     }
@@ -42,7 +42,8 @@ impl<R: Runner> Driver<R> {
     /// Searches for a new failure that needs no risk. This is for a test whose default schedule fails, and which so has no survey.
     pub fn find_new_failure(&mut self, settings: &Settings) -> io::Result<Option<Finding>> {
         let searched = Searched::for_failure(Risk::excluded(&Risk::ALL, settings), &self.budget);
-        let searched = find_failure(self, searched, Pass::Second, self.time_left())?;
+        let time = self.time_left();
+        let searched = find_failure(self, searched, Pass::Second, time)?;
         let Some((schedule, execution)) = &searched.found else { return Ok(None) };
         Ok(confirm(self, schedule, execution, &searched.found_after())?.ok())
     }

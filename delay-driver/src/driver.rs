@@ -9,7 +9,13 @@ use delay_sim::{
     scenario::Callable,
     wire::{Evaluation, Event, Fact, Limits, Pace, Schedule, Totals},
 };
-use std::{collections::HashMap, io, rc::Rc, time::Duration};
+use std::{
+    collections::HashMap,
+    io,
+    ops::{Deref, DerefMut},
+    rc::Rc,
+    time::Duration,
+};
 
 /// How often a nondeterministic schedule is run again to find the step at which its executions differ.
 const DIVERGENCE_TRIES: usize = 8;
@@ -60,9 +66,11 @@ pub trait Runner {
 pub struct Divergence(pub Option<Box<[Event; 2]>>);
 
 /// A test, its budget, and what all searches of the test share.
+///
+/// The owner of a driver knows the type of its runner, while the searches take a `Driver<dyn Runner>`. So the searches are not
+/// generic, and are compiled in this crate, which is optimised.
 #[derive(Debug)]
-pub struct Driver<R> {
-    pub runner: R,
+pub struct Driver<R: ?Sized = dyn Runner> {
     pub budget: Budget,
     /// The first execution that passed. Its size and its panics are what is normal for the test.
     pub passing: Option<Rc<Execution>>,
@@ -83,6 +91,21 @@ pub struct Driver<R> {
     pub(crate) known: KnownFailures,
     /// The first schedule on several threads, once it is known that all others there fail too.
     pub(crate) fails_for_its_flavor: Option<Schedule>,
+    pub runner: R,
+}
+
+impl<R: Runner + 'static> Deref for Driver<R> {
+    type Target = Driver;
+
+    fn deref(&self) -> &Driver {
+        self
+    }
+}
+
+impl<R: Runner + 'static> DerefMut for Driver<R> {
+    fn deref_mut(&mut self) -> &mut Driver {
+        self
+    }
 }
 
 impl<R: Runner> Driver<R> {
@@ -104,7 +127,9 @@ impl<R: Runner> Driver<R> {
             fails_for_its_flavor: None,
         }
     }
+}
 
+impl Driver {
     pub fn time_left(&self) -> Duration {
         self.budget.pass_time().saturating_sub(self.runner.elapsed())
     }

@@ -9,10 +9,15 @@ use delay_sim::{
     scenario::{Call, Callable, Source},
     wire::{
         Activity, Addresses, Candidate, Culprit, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits,
-        MILLISECOND, Schedule, Settings, Suspect, Taken, Totals,
+        MILLISECOND, Reply, Schedule, Settings, Suspect, Taken, Totals,
     },
 };
-use std::{collections::BTreeMap, str::FromStr, time::Duration};
+use std::{
+    collections::BTreeMap,
+    io::{self, BufRead},
+    str::FromStr,
+    time::Duration,
+};
 
 const MINUTE: u64 = 60_000 * MILLISECOND;
 
@@ -102,6 +107,31 @@ pub struct Execution {
 }
 
 impl Execution {
+    /// Reads the simulator's `replies` to one schedule. Returns `None` if the replies end before the execution does.
+    pub fn read(replies: &mut dyn BufRead) -> io::Result<Option<Self>> {
+        let (mut execution, mut bytes) = (Self::default(), Vec::new());
+        while replies.read_until(b'\n', &mut bytes)? > 0 {
+            // `from_utf8` is quicker than the lossy conversion, and nearly all lines are valid.
+            let line = str::from_utf8(&bytes).map_or_else(|_| String::from_utf8_lossy(&bytes), Into::into);
+            match Reply::parse(line.trim_end_matches('\n')) {
+                Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
+                Some(Reply::Swept(swept)) => execution.swept.push(swept),
+                Some(Reply::Taken(taken)) => execution.taken.push(taken),
+                Some(Reply::Event(event)) => execution.events.push(event),
+                Some(Reply::Activity(activity)) => execution.timeline.push(activity),
+                Some(Reply::Stack(stack)) => execution.stacks.push(stack),
+                Some(Reply::Callable(callable)) => execution.callables.push(callable),
+                Some(Reply::Call(call)) => execution.calls.push(call),
+                Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
+                Some(Reply::Totals(totals)) => execution.totals = totals,
+                Some(Reply::Exit(status)) => return Ok(Some(Self { status, ..execution })),
+                None => {}
+            }
+            bytes.clear();
+        }
+        Ok(None)
+    }
+
     pub fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
     }

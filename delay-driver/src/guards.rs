@@ -6,17 +6,14 @@
 //! Otherwise the timeout is a guard if the test has failed right after the expiry. If the test has gone on, for example to stop its
 //! server, the probe has to fail in the same way although the work beside the timer had not begun, and so left nothing half done.
 
-use crate::{
-    driver::{Driver, Runner},
-    execution::Execution,
-};
+use crate::{driver::Driver, execution::Execution};
 use delay_sim::wire::{Fact, Limits, Schedule, Switch};
 use std::{io, rc::Rc};
 
 /// The results of so many probes are kept, since many failures have the same suspects.
 const PROBES_MAX: usize = 64;
 
-impl<R: Runner> Driver<R> {
+impl Driver {
     /// Whether `failure`, the execution of `schedule`, follows from the expiry of a guard alone.
     pub(crate) fn only_trips_guard(
         &mut self,

@@ -6,7 +6,7 @@
 use crate::{
     allowance,
     budget::{Budget, CLUSTER_INCIDENT_TIME},
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::Outcome,
     random_incidents::{Incidents, applies, is_cluster},
     risk::Risk,
@@ -32,7 +32,7 @@ const FAST_BUILD_WORK_MIN: u64 = 30_000_000;
 const FAST_BUILD_TIME_MIN: Duration = Duration::from_secs(10);
 
 /// Searches random incidents. With a budget that the user has set, they run both before and after the baseline.
-pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
+pub(crate) fn explore(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
     let is_default = driver.budget.is_default();
     let reserved = std::mem::take(&mut driver.budget.reserved);
     let is_over = is_default && pass == Pass::Second || survey.has_outage_risk();
@@ -78,12 +78,7 @@ fn fast_build_pays(incidents: &Incidents, budget: &Budget) -> bool {
 }
 
 /// Takes samples until the runner's clock reaches the `deadline`.
-fn search<R: Runner>(
-    incidents: &mut Incidents,
-    driver: &mut Driver<R>,
-    survey: &mut Survey,
-    deadline: Duration,
-) -> Result<(), Stop> {
+fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, deadline: Duration) -> Result<(), Stop> {
     let time_for_more = driver.runner.elapsed().saturating_add(DEFAULT_TIME);
     while let now = driver.runner.elapsed()
         && now < deadline

@@ -5,7 +5,7 @@
 
 use crate::{
     accepted::{EFFECT_SEPARATOR, OPERATIONS, PAIR_SEPARATOR},
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::Execution,
     mismatch::{Mismatch, Row, operation_of},
     risk::Risk,
@@ -46,7 +46,7 @@ fn effect_of_operations(mismatch: &Mismatch) -> &'static str {
     }
 }
 
-impl<R: Runner> Driver<R> {
+impl Driver {
     /// The name of a finding that needs this `risk`, or `None` if it cannot be accepted. The `execution` is narrated.
     pub fn name(&self, risk: Option<Risk>, schedule: &Schedule, execution: &Execution) -> io::Result<Option<String>> {
         let kind = risk.map(Risk::name).or(self.races_operations(schedule).then_some(OPERATIONS));

@@ -1,7 +1,7 @@
 //! Finds a passing schedule that is as close as possible to a failing one, so that a report can say where the two part.
 
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::{Execution, Outcome},
     minimise::Finding,
 };
@@ -27,7 +27,7 @@ pub struct Neighbour {
     pub execution: Rc<Execution>,
 }
 
-impl<R: Runner> Driver<R> {
+impl Driver {
     /// Tries the failing schedule without its last deviation, and then without any. If neither passes, tries in turn: the serial order of a race, another first
     /// branch in one `select!`, other seeds, one more delay, and other explorers.
     ///

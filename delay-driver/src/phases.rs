@@ -6,7 +6,7 @@
 use crate::{
     allowance::{self, Allowance},
     budget::SIDE_SEARCH_SHARE,
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::Execution,
     incident_search, races,
     risk::{Risk, Search},
@@ -34,10 +34,10 @@ struct Turn {
     reserved: Duration,
 }
 
-type Phase<R> = fn(&mut Driver<R>, &mut Survey, Turn) -> Result<(), Stop>;
+type Phase = fn(&mut Driver, &mut Survey, Turn) -> Result<(), Stop>;
 
 /// Runs all phases, and adds their results to `survey`.
-pub fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result<(), Stop> {
+pub fn explore(driver: &mut Driver, survey: &mut Survey) -> Result<(), Stop> {
     survey.check_surroundings(driver)?;
     run_phases(driver, survey, Pass::First)?;
     races::explore(driver, survey)?;
@@ -51,12 +51,7 @@ pub fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result
 
 /// Judges a `schedule` that has failed outside the phases as if they had found it. So its failure does not count if it needs a risk
 /// that is accepted, turned off or reported already.
-pub fn adopt<R: Runner>(
-    driver: &mut Driver<R>,
-    survey: &mut Survey,
-    schedule: &Schedule,
-    origin: &str,
-) -> Result<(), Stop> {
+pub fn adopt(driver: &mut Driver, survey: &mut Survey, schedule: &Schedule, origin: &str) -> Result<(), Stop> {
     let schedule = Schedule { settings: schedule.settings.without(Switch::NoExcuses), ..schedule.clone() };
     let execution = driver.run_to_end(&schedule)?;
     if !driver.is_new_failure(&schedule, &execution)? {
@@ -75,7 +70,7 @@ pub fn adopt<R: Runner>(
 }
 
 /// Whether the other tests of the run should have their first passes before this one goes on.
-fn should_postpone<R: Runner>(driver: &Driver<R>, survey: &Survey) -> bool {
+fn should_postpone(driver: &Driver, survey: &Survey) -> bool {
     let has_more = survey.searches().any(|searched| searched.is_unfinished)
         || survey.late.is_empty() && survey.lateness_settings().is_some();
     let is_cheap = driver.runner.elapsed() < REPEATED_TIME_MAX && survey.searches().all(|it| it.sampler.is_quick());
@@ -84,13 +79,13 @@ fn should_postpone<R: Runner>(driver: &Driver<R>, survey: &Survey) -> bool {
     driver.budget.is_first_pass && !has_findings && has_more && (is_cheap || needs_more_time)
 }
 
-fn run_phases<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
+fn run_phases(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
     incident_search::explore(driver, survey, pass)?;
     let share = driver.time_left() / SIDE_SEARCH_SHARE;
     let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| share);
     let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| share);
     let for_memory = survey.memory_settings().map_or(Duration::ZERO, |_| driver.time_left() / MEMORY_SEARCH_SHARE);
-    let phases: [(Phase<R>, Duration); 5] = [
+    let phases: [(Phase, Duration); 5] = [
         (as_written, for_memory + for_lateness + for_yields),
         (on_several_threads, for_memory + for_lateness + for_yields),
         (with_memory_checks, for_lateness + for_yields),
@@ -102,15 +97,16 @@ fn run_phases<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, pass: Pass
 
 /// Looks for a failure under `settings`, in one of so many `parts` of the turn's time. Continues the search of the first pass if that
 /// is among the `earlier` ones.
-fn search<R: Runner>(
-    driver: &mut Driver<R>,
+fn search(
+    driver: &mut Driver,
     earlier: &mut Vec<Searched>,
     settings: Settings,
     (turn, parts): (Turn, u32),
 ) -> io::Result<Searched> {
     let same = earlier.extract_if(.., |searched| *searched.sampler.settings() == settings).next();
     let searched = same.unwrap_or_else(|| Searched::for_failure(settings, &driver.budget));
-    find_failure(driver, searched, turn.pass, driver.time_left().saturating_sub(turn.reserved) / parts)
+    let time = driver.time_left().saturating_sub(turn.reserved) / parts;
+    find_failure(driver, searched, turn.pass, time)
 }
 
 /// Whether the test leaves its flavor open, and has tasks that several threads could run. Nodes have runtimes of their own.
@@ -119,7 +115,7 @@ pub(crate) fn may_use_several_threads(first: &Execution) -> bool {
     first.has(Fact::MayConvert) && has_tasks && !first.has(Fact::PausesTime)
 }
 
-fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+fn as_written(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
     // Without races or `select!`, a seed changes only hash orders and random numbers. Those are for a user who asks for a longer search.
     let first = &survey.first;
     let wants_seeds = first.has(Fact::Selects) || first.has(Fact::HasRuntime) && !driver.budget.is_default();
@@ -140,7 +136,7 @@ fn as_written<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn
     }
 }
 
-fn on_several_threads<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+fn on_several_threads(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
     if !may_use_several_threads(&survey.first) {
         return Ok(());
     }
@@ -180,8 +176,8 @@ fn on_several_threads<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, tu
 }
 
 /// The result of a phase whose first schedule on several threads is `failing`, or `None` if another schedule passes there.
-fn unless_a_schedule_passes<R: Runner>(
-    driver: &mut Driver<R>,
+fn unless_a_schedule_passes(
+    driver: &mut Driver,
     settings: Settings,
     failing: &Schedule,
 ) -> io::Result<Option<MultiThread>> {
@@ -201,7 +197,7 @@ fn unless_a_schedule_passes<R: Runner>(
 }
 
 /// One task is late, for another task's timer or for its own.
-fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+fn with_a_late_task(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
     let earlier = mem::take(&mut survey.late);
     let Some(requested) = survey.lateness_settings() else { return Ok(()) };
     // The timers of dependencies are not part of the baseline.
@@ -217,7 +213,7 @@ fn with_a_late_task<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn
 }
 
 /// Plain accesses are checked for data races, and atomic loads may be stale.
-fn with_memory_checks<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+fn with_memory_checks(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
     let earlier = mem::take(&mut survey.memory);
     let Some(requested) = survey.memory_settings() else { return Ok(()) };
     search_each_flavor(driver, survey, turn, (&requested, earlier), Settings::checks_memory, |survey| {
@@ -227,8 +223,8 @@ fn with_memory_checks<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, tu
 
 /// Searches with the `requested` settings as the test is written, and then on several threads. Stops once the known risks have left no
 /// settings that are `worth` a search. Adds the searches without a finding to the `results`.
-fn search_each_flavor<R: Runner>(
-    driver: &mut Driver<R>,
+fn search_each_flavor(
+    driver: &mut Driver,
     survey: &mut Survey,
     turn: Turn,
     (requested, mut earlier): (&Settings, Vec<Searched>),
@@ -250,7 +246,7 @@ fn search_each_flavor<R: Runner>(
 }
 
 /// Tasks use up their cooperative budgets.
-fn with_forced_yields<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
+fn with_forced_yields(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
     let mut earlier = Vec::from_iter(survey.yields.take());
     while let Some(settings) = survey.yield_settings().map(|it| survey.without_known_risks(&it))
         && settings.has(Switch::Yields)

@@ -3,12 +3,7 @@
 //! One execution measures the test. The simulator then draws each incident while it runs (`delay-sim/src/devices/incident/`).
 //! A sample depends only on that measurement and on its own number.
 
-use crate::{
-    allowance,
-    budget::Budget,
-    driver::{Driver, Runner},
-    execution::Execution,
-};
+use crate::{allowance, budget::Budget, driver::Driver, execution::Execution};
 use delay_sim::wire::{Draw, Explorer, Fact, Incident, Sample, Scale, Schedule, Settings, mix};
 use std::{collections::BTreeMap, io, time::Duration};
 
@@ -57,7 +52,7 @@ pub(crate) struct Incidents {
 
 impl Incidents {
     /// Measures the test under `settings`. Returns `None` if an incident could change nothing in the test.
-    pub(crate) fn measure<R: Runner>(driver: &mut Driver<R>, settings: &Settings) -> io::Result<Option<Self>> {
+    pub(crate) fn measure(driver: &mut Driver, settings: &Settings) -> io::Result<Option<Self>> {
         let settings = Settings { incident: Some(Incident::default()), ..settings.clone() };
         let schedule = Schedule::new(settings.clone(), driver.budget.seed, Vec::new());
         let execution = driver.run_to_end(&Schedule { draw: Some(Draw::Measure), ..schedule })?;
@@ -108,7 +103,7 @@ impl Incidents {
     }
 
     /// Whether to stop. A default search goes beyond its required samples while it has `spare_time`.
-    pub(crate) fn is_done<R: Runner>(&self, driver: &Driver<R>, spare_time: Duration) -> bool {
+    pub(crate) fn is_done(&self, driver: &Driver, spare_time: Duration) -> bool {
         let budget = &driver.budget;
         let wants_more = !spare_time.is_zero() && budget.incident_number(self.samples) <= self.usual();
         let has_enough = budget.is_default() && !wants_more && driver.conditions.have_all_held();

@@ -2,7 +2,7 @@
 
 use crate::{
     budget::Budget,
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::{Execution, Outcome},
     outside::{local, refusal},
     survey::Stop,
@@ -13,7 +13,7 @@ use std::{io, rc::Rc, time::Duration};
 /// How many schedules may show that a refused address is one at which the test itself listens.
 const SCHEDULES_FOR_BINDINGS: usize = 8;
 
-impl<R: Runner> Driver<R> {
+impl Driver {
     /// The outcome of an execution that was refused a connection to something outside the test, however it has ended.
     pub(crate) fn judge_refusal(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<Option<Outcome>> {
         self.outside.learn_bindings(execution);

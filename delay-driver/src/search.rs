@@ -7,7 +7,7 @@
 
 use crate::{
     budget::Budget,
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::{Execution, Outcome},
     strategies::Sampler,
 };
@@ -72,7 +72,7 @@ impl Searched {
     }
 
     /// Whether the baseline is incomplete, and the overtime for baselines has room for one more schedule.
-    fn may_overrun<R: Runner>(&self, driver: &Driver<R>) -> bool {
+    fn may_overrun(&self, driver: &Driver) -> bool {
         let coverage = self.sampler.coverage();
         !coverage.has_baseline() && !coverage.lacks_default && self.has_time_for(driver.baseline_time_left(), 1)
     }
@@ -91,21 +91,21 @@ enum Overtime {
 }
 
 /// Continues a search for a failing schedule to the end of a `pass`, and for about `time` at most.
-pub(crate) fn find_failure<R: Runner>(
-    driver: &mut Driver<R>,
+pub(crate) fn find_failure(
+    driver: &mut Driver,
     mut searched: Searched,
     pass: Pass,
     time: Duration,
 ) -> io::Result<Searched> {
     let budget = driver.budget;
-    let is_done = |driver: &Driver<R>, sampler: &Sampler| match budget.samples {
+    let is_done = |driver: &Driver, sampler: &Sampler| match budget.samples {
         Some(samples) => sampler.coverage().schedules == samples,
         None => {
             sampler.is_exhausted()
                 || budget.is_default() && sampler.has_done_enough() && driver.conditions.have_all_held()
         }
     };
-    let stops = |driver: &Driver<R>, Searched { sampler, time, .. }: &Searched| {
+    let stops = |driver: &Driver, Searched { sampler, time, .. }: &Searched| {
         let has_first_pass =
             sampler.coverage().has_baseline() && (sampler.is_first_pass_done() || *time > FIRST_PASS_TIME_MAX);
         is_done(driver, sampler) || pass == Pass::First && has_first_pass
@@ -119,21 +119,21 @@ pub(crate) fn find_failure<R: Runner>(
 }
 
 /// Looks for a failure that `counts` until the bound of `budget` is complete, or until it has its baseline and this many `schedules`.
-pub(crate) fn find_bounded_failure<R: Runner>(
-    driver: &mut Driver<R>,
+pub(crate) fn find_bounded_failure(
+    driver: &mut Driver,
     settings: Settings,
     budget: &Budget,
     schedules: u64,
     counts: impl Fn(&Execution) -> bool,
 ) -> io::Result<Searched> {
-    let stops = |driver: &Driver<R>, it: &Searched| {
+    let stops = |driver: &Driver, it: &Searched| {
         let coverage = it.sampler.coverage();
         let is_complete =
             coverage.complete.is_some_and(|bound| Some(bound.delays as u32) >= budget.max_delays.or(Some(2)));
         is_complete || it.schedules() >= schedules && coverage.has_baseline() || driver.baseline_time_left().is_zero()
     };
     let mut searched = Searched::for_failure(settings, budget);
-    let is_wanted = |driver: &mut Driver<R>, schedule: &Schedule, execution: &Execution| {
+    let is_wanted = |driver: &mut Driver, schedule: &Schedule, execution: &Execution| {
         Ok(counts(execution) && driver.is_new_failure(schedule, execution)?)
     };
     search(driver, &mut searched, Duration::MAX, Overtime::ForBaseline, is_wanted, stops)?;
@@ -141,30 +141,30 @@ pub(crate) fn find_bounded_failure<R: Runner>(
 }
 
 /// Looks for an execution that `is_wanted`, in at most this many `schedules`.
-pub fn find_execution<R: Runner>(
-    driver: &mut Driver<R>,
+pub fn find_execution(
+    driver: &mut Driver,
     sampler: Sampler,
     schedules: u64,
     time: Duration,
     is_wanted: impl Fn(&Execution) -> bool,
 ) -> io::Result<Searched> {
-    let stops = |_: &Driver<R>, it: &Searched| it.schedules() >= schedules || it.sampler.has_done_enough();
+    let stops = |_: &Driver, it: &Searched| it.schedules() >= schedules || it.sampler.has_done_enough();
     let mut searched = Searched::new(sampler);
     search(driver, &mut searched, time, Overtime::Refused, |_, _, execution| Ok(is_wanted(execution)), stops)
         .map(|()| searched)
 }
 
 /// Runs at least one schedule.
-fn search<R: Runner>(
-    driver: &mut Driver<R>,
+fn search(
+    driver: &mut Driver,
     searched: &mut Searched,
     time: Duration,
     overtime: Overtime,
-    is_wanted: impl Fn(&mut Driver<R>, &Schedule, &Execution) -> io::Result<bool>,
-    stops: impl Fn(&Driver<R>, &Searched) -> bool,
+    is_wanted: impl Fn(&mut Driver, &Schedule, &Execution) -> io::Result<bool>,
+    stops: impl Fn(&Driver, &Searched) -> bool,
 ) -> io::Result<()> {
     let end = driver.runner.elapsed().saturating_add(time);
-    let left = |driver: &Driver<R>| end.saturating_sub(driver.runner.elapsed());
+    let left = |driver: &Driver| end.saturating_sub(driver.runner.elapsed());
     loop {
         // The first schedule shows what the baseline is, so that schedule may need the overtime too.
         let is_for_baseline = searched.schedules() == 0 || !searched.sampler.coverage().has_baseline();

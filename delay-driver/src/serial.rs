@@ -4,7 +4,7 @@
 //! seeds. That shows what to mask, and what background tasks can do to a serial outcome.
 
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::{Execution, Failure, Outcome},
     oracle::{
         Oracle, RUNS_MAX, SerialRun,
@@ -35,7 +35,7 @@ fn ending(scenario: &Scenario, execution: &Execution) -> Option<Ending> {
     }
 }
 
-impl<R: Runner> Driver<R> {
+impl Driver {
     /// `schedule`, with the responses that the simulator needs if it races requests.
     pub(crate) fn with_usual_responses(&mut self, schedule: &Schedule) -> io::Result<Option<Schedule>> {
         let Some(scenario) = schedule.settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else {

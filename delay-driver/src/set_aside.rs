@@ -12,14 +12,14 @@
 //! Neither rule applies to a fatal signal, a use of freed memory or a data race, which are bugs under any condition.
 
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     excuse::{Excuse, ExcusedFailure},
     execution::{Execution, Failure, Outcome},
 };
 use delay_sim::wire::{Fact, Limits, Pace, Schedule, Switch};
 use std::{io, rc::Rc, time::Duration};
 
-impl<R: Runner> Driver<R> {
+impl Driver {
     /// Sets `execution` aside if it has a failure that does not count. No other function does that. Returns the execution that
     /// stands for `schedule`. `is_race_serial` says that the failure lies outside a race which has nothing wrong.
     pub(crate) fn set_aside_if_excused(

@@ -4,7 +4,7 @@
 //! that condition, so that the risk hides no failure. After a finding that is accepted at once, it goes on with the condition.
 
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::{Execution, Failure},
     minimise::{Finding, Unconfirmed, confirm},
     random_incidents::Incidents,
@@ -122,7 +122,7 @@ pub struct Survey {
 
 impl Survey {
     /// Runs the default schedule. The `denied` risks fail the test.
-    pub fn begin<R: Runner>(driver: &mut Driver<R>, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
+    pub fn begin(driver: &mut Driver, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
         let requested = driver.accepted.adapt(requested);
         let mut survey = Self {
             default: Schedule::new(requested.clone(), 0, Vec::new()),
@@ -193,7 +193,7 @@ impl Survey {
 
     /// Runs the default schedule of a test with a server or a child process once more. No search would notice what the test has left in
     /// its server, or that it passes only because its sleeps take no time.
-    pub(crate) fn check_surroundings<R: Runner>(&mut self, driver: &mut Driver<R>) -> Result<(), Stop> {
+    pub(crate) fn check_surroundings(&mut self, driver: &mut Driver) -> Result<(), Stop> {
         self.sleeps_too_long = driver.check_default_in_real_time(&self.default, &self.first)?;
         Ok(())
     }
@@ -270,9 +270,9 @@ impl Survey {
     }
 
     /// Minimises a failing schedule. Keeps the finding if it is a risk, and stops the exploration otherwise.
-    pub(crate) fn classify<R: Runner>(
+    pub(crate) fn classify(
         &mut self,
-        driver: &mut Driver<R>,
+        driver: &mut Driver,
         schedule: &Schedule,
         failure: &Execution,
         origin: &str,
@@ -282,9 +282,9 @@ impl Survey {
     }
 
     /// Minimises a failing schedule, and works out which risks it needs.
-    pub(crate) fn finding<R: Runner>(
+    pub(crate) fn finding(
         &self,
-        driver: &mut Driver<R>,
+        driver: &mut Driver,
         schedule: &Schedule,
         failure: &Execution,
         origin: &str,
@@ -304,7 +304,7 @@ impl Survey {
     }
 
     /// Keeps a finding that is a risk, and stops the exploration at any other.
-    pub(crate) fn keep<R: Runner>(&mut self, driver: &mut Driver<R>, mut finding: Finding) -> Result<(), Stop> {
+    pub(crate) fn keep(&mut self, driver: &mut Driver, mut finding: Finding) -> Result<(), Stop> {
         if finding.risks.is_subset(&self.denied) {
             return Err(Stop::Failed(Box::new(finding)));
         }
@@ -317,7 +317,7 @@ impl Survey {
 
 /// Repeats a `finding` of another search with the check for data races. If the new execution fails after a race or a use of freed
 /// memory, the finding takes that execution, because its report shows both accesses.
-fn explain_by_memory<R: Runner>(driver: &mut Driver<R>, finding: &mut Finding) -> io::Result<()> {
+fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> io::Result<()> {
     let Settings { scenario: None, incident: None, .. } = finding.schedule.settings else { return Ok(()) };
     if finding.execution.culprit().is_none() {
         let schedule = finding.schedule.with(Switch::DataRaces);
@@ -330,7 +330,7 @@ fn explain_by_memory<R: Runner>(driver: &mut Driver<R>, finding: &mut Finding) -
 }
 
 /// Whether the failure is a task's panic that also occurs without any delay, once the tasks are left to finish.
-fn is_intended_panic<R: Runner>(driver: &mut Driver<R>, finding: &Finding) -> io::Result<bool> {
+fn is_intended_panic(driver: &mut Driver, finding: &Finding) -> io::Result<bool> {
     let Some(panic) = finding.execution.unjoined_panic() else { return Ok(false) };
     let lingering = finding.schedule.settings.with(Switch::Lingers);
     for (offset, explorer) in (0..INTENDED_PANIC_SEEDS).zip(Explorer::ALL.iter().cycle()) {

@@ -1,4 +1,4 @@
-//! A tour of the example protocols: `cargo xdelay test -p delay-tour`.
+//! A tour of the example protocols: `cargo xdelay test -p delay-tour --profile dev`.
 //!
 //! Each is searched twice in the same scenario: as it should be, and with a seeded bug that the search must find.
 //! `examples/tests/protocols/` has larger scenarios and all the bugs.

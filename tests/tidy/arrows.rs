@@ -10,9 +10,6 @@ use std::{
     process::Command,
 };
 
-/// The markers of the tables in ARCHITECTURE.md: for the model, the simulator, the command, and the parts of large rooms.
-const TABLES: [&str; 4] = ["arrows", "layers", "folders", "parts"];
-
 /// The command holds these files as text, and compiles them into other crates.
 const COMPILED_ELSEWHERE: [&str; 3] = [
     "cargo-delay/src/model/watch/hooks.rs",
@@ -23,22 +20,18 @@ const COMPILED_ELSEWHERE: [&str; 3] = [
 /// A crate or a folder, and one of its top-level modules.
 type Room = (String, String);
 
-/// The rows of the table between these markers: what each room may use in its crate.
-fn arrows(marker: &str) -> Vec<(Room, BTreeSet<String>)> {
-    let map = read("ARCHITECTURE.md");
-    let (_, table) = map.split_once(&format!("<!-- {marker} -->")).expect("ARCHITECTURE.md has the marker");
-    let (table, _) = table.split_once(&format!("<!-- /{marker} -->")).expect("ARCHITECTURE.md has the end marker");
-    let rows = table.lines().filter(|line| line.starts_with("| `"));
-    rows.map(|row| {
-        let mut cells = row.trim_matches('|').split('|');
-        let words = |cell: Option<&str>| -> BTreeSet<String> {
-            cell.unwrap_or_default().split('`').skip(1).step_by(2).map(str::to_owned).collect()
-        };
-        let [package, room] =
-            [(); 2].map(|()| words(cells.next()).pop_first().expect("a row names its crate and room"));
-        ((package, room), words(cells.nth(1)))
-    })
-    .collect()
+/// What each room may use in its crate, in the order of `arrows.txt`.
+fn arrows() -> Vec<(Room, BTreeSet<String>)> {
+    let (mut place, mut rows) = ("", Vec::new());
+    for line in include_str!("arrows.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        match line.split_once(':') {
+            Some((room, uses)) => {
+                rows.push(((place.to_owned(), room.to_owned()), uses.split_whitespace().map(str::to_owned).collect()))
+            }
+            None => place = line.trim_matches(['[', ']']),
+        }
+    }
+    rows
 }
 
 /// The rooms that a file names after `root`, such as `crate::`, alone or in the braces of an import.
@@ -77,7 +70,7 @@ fn rooms_are_read_from_imports() {
 
 #[test]
 fn the_arrows_of_the_map_are_those_of_the_code() {
-    let allowed: BTreeMap<_, _> = TABLES.into_iter().flat_map(arrows).collect();
+    let allowed = BTreeMap::from_iter(arrows());
     let mut used: BTreeMap<Room, BTreeMap<String, String>> = BTreeMap::new();
     for source in sources() {
         let Some((package, inside)) = source.path.split_once("/src/") else { continue };
@@ -114,12 +107,12 @@ fn the_arrows_of_the_map_are_those_of_the_code() {
     }
     let gone = allowed.keys().filter(|key| !used.contains_key(*key));
     problems.extend(gone.map(|(package, room)| format!("{package} has no room `{room}`")));
-    none(&problems, "a new arrow is rare, and stands in the table of ARCHITECTURE.md first");
+    none(&problems, "a new arrow is rare, and stands in tests/tidy/arrows.txt first");
 }
 
 #[test]
 fn a_room_uses_only_those_before_it() {
-    let rows: Vec<_> = TABLES.into_iter().flat_map(arrows).collect();
+    let rows = arrows();
     let mut problems = Vec::new();
     for (index, ((package, room), may_use)) in rows.iter().enumerate() {
         let is_before = |other: &&String| rows[..index].iter().any(|((its, name), _)| its == package && name == *other);
@@ -127,7 +120,19 @@ fn a_room_uses_only_those_before_it() {
         problems
             .extend(later.map(|other| format!("`{room}` of {package} uses `{other}`, which does not come before it")));
     }
-    none(&problems, "the tables of ARCHITECTURE.md list the lowest layer first, so they have no cycle");
+    none(&problems, "arrows.txt lists the lowest layer first, so it has no cycle");
+}
+
+#[test]
+fn the_architecture_lists_the_rooms_of_the_command_and_the_simulator() {
+    let page = read("ARCHITECTURE.md");
+    let rows = page
+        .split("| room | job |\n|---|---|\n")
+        .skip(1)
+        .flat_map(|table| table.lines().take_while(|row| !row.is_empty()));
+    let listed: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
+    let rooms = arrows().into_iter().filter(|((place, _), _)| ["cargo-delay", "delay-sim"].contains(&place.as_str()));
+    assert_eq!(listed, Vec::from_iter(rooms.map(|((_, room), _)| room)));
 }
 
 /// Those of our packages that `cargo tree` lists with these options.
@@ -148,7 +153,7 @@ fn ours_in_tree(options: &[&str]) -> BTreeSet<String> {
 fn the_command_and_deployed_programs_have_no_engine() {
     assert_eq!(
         Vec::from_iter(ours_in_tree(&["--package=cargo-delay"])),
-        ["delay-driver", "delay-formats", "delay-sim", "delay-testkit"]
+        ["delay-binaries", "delay-driver", "delay-formats", "delay-sim", "delay-testkit"]
     );
     let deployed = ours_in_tree(&["--package=delay-test", "--no-default-features", "--features=tls,test-util"]);
     assert_eq!(Vec::from_iter(deployed), ["delay-api", "delay-formats", "delay-macros", "delay-test"]);

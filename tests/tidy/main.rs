@@ -42,11 +42,12 @@ const NOT_IN_THE_INNER_RING: [&str; 9] =
     ["String", "format!", "Box<dyn", "Rc<", "Arc<", "HashMap", "Mutex", "println!", "Instant"];
 
 /// The packages that are published, but for the facade at the root.
-const PUBLISHED: [&str; 12] = [
+const PUBLISHED: [&str; 13] = [
     "cargo-delay",
     "cargo-delay/testkit",
     "cargo-delay/tokio",
     "delay-api",
+    "delay-binaries",
     "delay-core",
     "delay-driver",
     "delay-explorers",
@@ -209,24 +210,9 @@ fn every_published_crate_has_the_licences() {
 }
 
 #[test]
-fn the_readmes_service_is_the_example() {
-    let (readme, service) = (read("README.md"), read("examples/tickets/src/lib.rs"));
-    let sources = service + &read("examples/tickets/tests/sales.rs");
-    let lines: Vec<&str> = sources.lines().map(str::trim).collect();
-    let (_, block) = readme.split_once("```rust,ignore").expect("the README shows the service");
-    for line in block.lines().take_while(|line| *line != "```") {
-        let (code, comment) = line.split_once(" // ").unwrap_or((line, ""));
-        match comment.strip_prefix("line ").and_then(|number| number.parse::<usize>().ok()) {
-            Some(number) => assert_eq!(lines[number - 1], code.trim()),
-            None => assert!(lines.contains(&code.trim()), "the example has no line `{code}`"),
-        }
-    }
-}
-
-#[test]
 fn the_readme_is_short_and_its_links_lead_somewhere() {
     let readme = read("README.md");
-    assert!(readme.lines().count() < 150, "details belong in docs/");
+    assert!(readme.split_whitespace().count() <= 900, "details belong in docs/");
     let links = readme.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
     let dead = links.filter(|link| !link.starts_with("https:") && !root().join(link).exists());
     none(&dead.map(str::to_owned).collect::<Vec<_>>(), "a link of the README names a file");

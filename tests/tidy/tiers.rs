@@ -74,13 +74,13 @@ fn every_ignored_test_is_in_a_tier() {
 #[test]
 fn the_quick_tier_is_the_command_of_the_readme() {
     let script = read(".ci/test");
-    let names = script.lines().find_map(|line| line.strip_prefix("quick_targets=(--test={")?.strip_suffix("})"));
-    let options = names.expect("the script lists them").replace(',', " --test ");
-    assert!(read("README.md").contains(&format!("\ncargo test --workspace --test {options} ")));
+    let packages = script.lines().find_map(|line| line.strip_prefix("command=(")?.strip_suffix(")"));
+    assert!(script.contains(r#"quick) run "${command[@]}" ;;"#));
+    assert!(read("README.md").contains(&format!("\ncargo test {} ", packages.expect("the script lists the packages"))));
 }
 
 #[test]
 fn ci_runs_every_tier() {
-    assert!(read(".ci/run").contains("\n.ci/test quick long\n") && read(".ci/run").contains(" .ci/test e2e\n"));
+    assert!(read(".ci/run").contains("\n.ci/test build quick long ") && read(".ci/run").contains(" .ci/test e2e\n"));
     assert!(read(".github/workflows/weekly.yml").contains(" .ci/test weekly\n"));
 }

@@ -24,6 +24,11 @@ pub(crate) struct TestBinary {
 }
 
 impl TestBinary {
+    /// The name of the binary's crate, which is its file name without cargo's hash.
+    pub(crate) fn crate_name(&self) -> &str {
+        self.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default().0
+    }
+
     /// A binary that is known by its name only.
     pub(crate) fn named(id: &str, package: &str) -> Self {
         Self { id: id.to_owned(), package: package.to_owned(), ..Self::default() }

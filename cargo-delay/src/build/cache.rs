@@ -4,6 +4,7 @@
 //! atomically, so concurrent runs need no lock.
 
 use super::{toolchain::hash, wrapper::write};
+use delay_binaries::files::checksum;
 use std::{
     env,
     fs::{self, DirEntry, File},
@@ -34,12 +35,12 @@ impl Entry {
         let path = self.directory.join(&self.name);
         let bytes = fs::read(&path).ok()?;
         _ = File::open(path).and_then(|file| file.set_modified(SystemTime::now()));
-        let (library, checksum) = bytes.split_last_chunk()?;
-        (hash(library).to_le_bytes() == *checksum).then(|| library.to_vec())
+        let (library, stored) = bytes.split_last_chunk()?;
+        (checksum(library).to_le_bytes() == *stored).then(|| library.to_vec())
     }
 
     pub(crate) fn store(&self, library: &[u8]) -> io::Result<()> {
-        write(&self.directory.join(&self.name), &[library, &hash(library).to_le_bytes()].concat())?;
+        write(&self.directory.join(&self.name), &[library, &checksum(library).to_le_bytes()].concat())?;
         let mut others: Vec<DirEntry> =
             fs::read_dir(&self.directory)?.flatten().filter(|entry| entry.file_name() != *self.name).collect();
         others.sort_by_cached_key(|entry| entry.metadata().and_then(|metadata| metadata.modified()).ok());

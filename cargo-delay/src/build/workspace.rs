@@ -96,7 +96,13 @@ impl Workspace {
         meant
     }
 
-    /// The words that select those of them which depend on `delay-tokio`, if there are any.
+    /// Like [`Self::meant`], but returns all members if the command line names a package by a pattern or a URL.
+    pub(crate) fn possibly_meant(&self, arguments: &CargoArgs) -> Vec<&Package> {
+        let meant = self.meant(arguments);
+        if meant.len() < arguments.packages.packages.len() { self.metadata.workspace_packages() } else { meant }
+    }
+
+    /// The words that select those of the meant members which depend on `delay-tokio`, if there are any.
     pub(crate) fn delay_tokio_words(&self, arguments: &CargoArgs) -> Option<Vec<OsString>> {
         words_for(self.meant(arguments).into_iter().filter(|package| self.has_delay_tokio(&package.name)))
     }

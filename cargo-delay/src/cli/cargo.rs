@@ -220,6 +220,20 @@ impl CargoArgs {
         arguments
     }
 
+    /// Whether the options select targets of this `target`'s kind. The names of targets are ignored.
+    pub(crate) fn may_select(&self, target: &Target) -> bool {
+        let TargetArgs { lib, bin, bins, example, examples, test, tests, bench, benches, all_targets } = &self.targets;
+        let is_named = match target.kind[..] {
+            [TargetKind::CustomBuild] => return false,
+            [TargetKind::Test] => !test.is_empty(),
+            [TargetKind::Bin] => *bins || !bin.is_empty(),
+            [TargetKind::Example] => *examples || !example.is_empty(),
+            [TargetKind::Bench] => *benches || !bench.is_empty(),
+            _ => *lib,
+        };
+        is_named || *all_targets || target.test && (*tests || !self.narrows_targets())
+    }
+
     /// Replaces the selection of targets.
     pub(crate) fn select(&mut self, targets: &[&Target]) {
         self.targets = TargetArgs::default();

@@ -19,7 +19,7 @@ pub(crate) struct UnchangedArgs {
     /// Do not search for these kinds of RISK, even if they are denied.
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     pub(crate) without: Vec<RiskName>,
-    /// Accept the risks that this run finds, in .config/delay.toml. --strict then fails only on new ones.
+    /// Accept the risks that this run finds, in .config/delay.toml. An entry covers all failures of its kind at one assertion.
     #[arg(long)]
     pub(crate) accept_risks: bool,
     /// Go on searching a test after a failure, and report each distinct failure once.
@@ -115,12 +115,9 @@ impl RiskName {
     fn name_and_help(self) -> (&'static str, &'static str) {
         match self {
             Self::Kind(risk) => (risk.name(), risk.help()),
-            Self::Risks => ("risks", "All risks above"),
+            Self::Risks => ("risks", "The kinds above, but not those below"),
             Self::BeyondBound => (BEYOND_BOUND_RISK, "A delay test fails with more deviations than its `max_delays`"),
-            Self::Workers => (
-                "workers",
-                "This is not a risk, so denying it does nothing. With --without, tasks never wait for a free worker thread",
-            ),
+            Self::Workers => ("workers", "Only for --without: tasks never wait for a free worker thread"),
         }
     }
 }

@@ -3,7 +3,7 @@
 //! The cargo in the background only fills the target directory. An ordinary build follows, which finds everything up to date or
 //! shows the errors.
 
-use super::find_tests;
+use super::find;
 use crate::{
     build::{workspace::Workspace, wrapped::Wrapped},
     cli::{OutputArgs, cargo::CargoArgs},
@@ -16,6 +16,7 @@ use crate::{
     },
     suite::discover::Test,
 };
+use delay_formats::protocol::Kind;
 use std::{
     process::{Child, Stdio},
     thread,
@@ -78,6 +79,6 @@ impl OptimisedBuild for BackgroundBuild<'_> {
             return Err(Error::Interrupted);
         }
         optimise::request(self.workspace)?;
-        Ok(find_tests(self.workspace, self.arguments, self.output)?.tests)
+        Ok(find(Kind::Test, self.workspace, self.arguments, self.output)?.tests)
     }
 }

@@ -1,15 +1,12 @@
 //! `cargo delay list`: the delay tests there are, for people or as JSON.
 
-use super::find_tests;
+use super::find_selected_tests;
 use crate::{
     build::workspace::Workspace,
     cli::{ListArgs, MessageFormat, OutputArgs},
     exit::{code::Code, error::Error},
     report::style::{BINARY, NAME},
-    suite::{
-        discover::Test,
-        filter::{self, Filter},
-    },
+    suite::{discover::Test, filter::Filter},
     unchanged::SettingsFile,
 };
 use delay_formats::protocol::TestRecord;
@@ -25,9 +22,9 @@ pub(crate) fn list(arguments: ListArgs, output: &OutputArgs) -> Result<Code, Err
     let filter = Filter::new(&selection)?;
     let workspace = Workspace::load(&cargo)?;
     SettingsFile::load(&workspace)?.select_kinds(&mut cargo);
-    let found = find_tests(&workspace, &cargo, output)?;
-    let mut tests = filter.select(&found.tests);
-    filter::retain_matching(&selection.filtersets, &workspace, &mut tests);
+    let select = |tests: &[Test]| filter.select_in(&workspace, tests);
+    let found = find_selected_tests(&workspace, &cargo, output, &select)?;
+    let mut tests = select(&found.tests);
     if found.tests.is_empty() {
         let text = if found.has_ordinary {
             "the selected packages have no tests"

@@ -2,6 +2,7 @@
 
 pub(crate) mod attach;
 mod background_build;
+mod both_kinds;
 pub(crate) mod check;
 pub(crate) mod completions;
 pub(crate) mod help;
@@ -23,7 +24,7 @@ use crate::{
     exit::{code::Code, error::Error},
     model,
     report::{Verbosity, style::ERROR},
-    suite::discover::{self, Found},
+    suite::discover::{self, Found, Test},
     unchanged,
 };
 use delay_formats::protocol::Kind;
@@ -32,13 +33,22 @@ use std::{ffi::OsString, io::Write as _};
 /// Builds what `arguments` select of `workspace` and returns the tests to explore: the delay tests or, without any, the ordinary ones.
 /// If the run has both kinds, the delay tests come first.
 fn find_tests(workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
+    find_selected_tests(workspace, arguments, output, &<[Test]>::to_vec)
+}
+
+/// Like [`find_tests`], but only the tests that `select` keeps are sure to be runnable.
+fn find_selected_tests(
+    workspace: &Workspace,
+    arguments: &CargoArgs,
+    output: &OutputArgs,
+    select: &dyn Fn(&[Test]) -> Vec<Test>,
+) -> Result<Found, Error> {
+    if arguments.all_tests {
+        return both_kinds::find_tests(workspace, arguments, output, select);
+    }
     let ordinary = |packages: &[OsString]| unchanged::find_tests(workspace, packages, arguments, output);
     let mut found =
         if arguments.is_unchanged() { Found::default() } else { find(Kind::Test, workspace, arguments, output)? };
-    if arguments.all_tests {
-        found.tests.extend(ordinary(&arguments.packages.words())?.tests);
-        return Ok(Found { tests: found.tests, has_ordinary: true, ..Found::default() });
-    }
     let meant = workspace.meant(arguments);
     // With `--lib` and the like, the delay tests may be in a target that was not built.
     let may_have_more = arguments.narrows_targets() && meant.iter().any(|package| can_hold_tests(package));

@@ -1,6 +1,6 @@
 //! `cargo delay test`: builds, finds, runs, reports.
 
-use super::{background_build::BackgroundBuild, find_tests, unused_pins, verbosity};
+use super::{background_build::BackgroundBuild, find_selected_tests, unused_pins, verbosity};
 use crate::{
     build::workspace::Workspace,
     cli::{MessageFormat, NoTests, OutputArgs, TestArgs, UnchangedArgs, cargo::CargoArgs},
@@ -19,7 +19,7 @@ use crate::{
     },
     suite::{
         discover::{Found, Test},
-        filter::{self, Filter},
+        filter::Filter,
         partition,
         trace_header::TraceHeader,
     },
@@ -29,7 +29,7 @@ use delay_formats::{
     numbers::count,
     protocol::{Command, Overrides},
 };
-use std::{io::Write as _, thread};
+use std::{io::Write as _, thread, time::Instant};
 
 /// Runs the tests that the filter admits.
 pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code, Error> {
@@ -51,10 +51,10 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
         UnchangedArgs::refuse_exhaustive_options(arguments)?;
     }
     let is_provisional = starts_provisionally(&workspace, cargo, settings)?;
-    let found = find_tests(&workspace, cargo, output)?;
+    let select = |tests: &[Test]| filter.select_in(&workspace, tests);
+    let found = find_selected_tests(&workspace, cargo, output, &select)?;
     let remarks = |findings: &Findings| remarks(&workspace, cargo, settings, &file, &found, findings, output);
-    let mut tests = filter.select(&found.tests);
-    filter::retain_matching(&arguments.filter.filtersets, &workspace, &mut tests);
+    let mut tests = select(&found.tests);
     unchanged.apply(&file, &mut tests, shows_details(arguments, output));
     let (is_empty, whole) = (tests.is_empty(), partition::digest(&tests));
     runner.partition.inspect(|partition| partition::narrow(*partition, &mut tests));
@@ -140,7 +140,8 @@ fn run_plans(
         }
         let mut cargo = cargo.clone();
         cargo.fast_binaries = binaries;
-        Ok(find_tests(workspace, &cargo, output)?.tests)
+        let only_unchanged = |tests: &[Test]| tests.iter().filter(|test| is_unchanged(test)).cloned().collect();
+        Ok(find_selected_tests(workspace, &cargo, output, &only_unchanged)?.tests)
     };
     let mut tell = |mut event| {
         if *strict && let RunEvent::Ended(_, run) = &mut event {
@@ -153,7 +154,11 @@ fn run_plans(
     for plan @ Plan { tests, overrides, interrupt, .. } in plans {
         let flow = if is_provisional && !tests.iter().any(is_unchanged) {
             let build = BackgroundBuild { workspace, arguments: cargo, output, interrupt, cargo: None };
-            provisional::run(plan, first, (build, provisional::PATIENCE), &mut tell)?
+            let (earlier, started) = (optimise::provisional_time(workspace), Instant::now());
+            let flow =
+                provisional::run(plan, first, (build, provisional::PATIENCE.saturating_sub(earlier)), &mut tell)?;
+            optimise::set_provisional_time(workspace, earlier + started.elapsed());
+            flow
         } else {
             let budget = unchanged.shared_budget(tests, overrides.budget_ms.or(overrides.samples).is_some());
             rounds::run(plan, first, budget, &mut rebuild, &mut tell)?
@@ -233,8 +238,9 @@ fn remarks(
         let packages = if packages.len() > 3 { format!("{} packages", packages.len()) } else { packages.join(", ") };
         remarks.push(format!("note: the ordinary tests of {packages} were left out; --all-tests explores them too"));
     }
-    if found.delay_tests_left_out > 0 && !output.quiet {
-        let tests = count(found.delay_tests_left_out as u64, "delay test");
+    let delay_tests_left_out = found.other_kind.iter().filter(|test| !is_unchanged(test)).count();
+    if delay_tests_left_out > 0 && !output.quiet {
+        let tests = count(delay_tests_left_out as u64, "delay test");
         remarks.push(format!("note: this run leaves out {tests}; --all-tests explores both kinds of test"));
     }
     remarks

@@ -17,6 +17,7 @@ use std::{
     ffi::OsString,
     fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 use toml::{Table, Value};
 
@@ -36,6 +37,22 @@ pub(crate) fn is_provisional(workspace: &Workspace, arguments: &CargoArgs) -> bo
 pub(crate) fn request(workspace: &Workspace) -> Result<(), Error> {
     let path = marker(workspace);
     write(&path, b"").map_err(|error| Error::File { path, error })
+}
+
+/// The file that holds how many milliseconds the runs of provisional builds have taken.
+fn time_file(workspace: &Workspace) -> PathBuf {
+    workspace.target_directory().join("delay/.provisional-time")
+}
+
+/// How long tests have run in the provisional builds of this target directory.
+pub(crate) fn provisional_time(workspace: &Workspace) -> Duration {
+    let milliseconds = fs::read_to_string(time_file(workspace)).ok().and_then(|text| text.parse().ok());
+    Duration::from_millis(milliseconds.unwrap_or(0))
+}
+
+/// Saves a new [`provisional_time`]. If that fails, the optimised build merely starts later.
+pub(crate) fn set_provisional_time(workspace: &Workspace, time: Duration) {
+    _ = write(&time_file(workspace), time.as_millis().to_string().as_bytes());
 }
 
 /// For a build without hooks: the packages to optimise, and the arguments for cargo. Cargo ignores packages that the build lacks.

@@ -18,8 +18,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The optimised build starts once the tests have run for so long, or once a test is postponed.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+/// The optimised build starts once a single test has run for this long, or once a test is postponed.
+const LONG_TEST: Duration = Duration::from_secs(10);
+
+/// Short tests start the optimised build once they have together taken about as long as that build does. Earlier runs count too.
+pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
 
 /// How many times its budget a postponed test gets. Optimising makes a search about that much faster.
 const TIME_FACTOR: u32 = 16;
@@ -44,7 +47,7 @@ struct Entry {
     postponed: Option<Box<TestRun>>,
 }
 
-/// Runs a plan whose tests are numbered from `first`. Returns whether the run goes on.
+/// Runs a plan whose tests are numbered from `first`. The build starts after `patience` at the latest. Returns whether the run goes on.
 pub(crate) fn run(
     plan: &Plan<'_>,
     first: usize,
@@ -54,11 +57,16 @@ pub(crate) fn run(
     let entry = |(index, test)| Entry { index, test, is_started: false, postponed: None };
     let mut entries: Vec<Entry> = (first..).zip(plan.tests.iter().cloned()).map(entry).collect();
     let (state, began) = (&Provisional::default(), Instant::now());
+    let mut last_result = began;
     for time_factor in [None, Some(TIME_FACTOR)] {
         let overrides = Overrides { time_factor, ..plan.overrides.clone() };
         let provisional = Plan { overrides, provisional: Some(state), ..plan.with(plan.tests) };
         let flow = round(&provisional, &mut entries, |event| {
-            let is_due = matches!(event, RunEvent::Postponed(_)) || began.elapsed() >= patience;
+            if matches!(event, RunEvent::Ended(..)) {
+                last_result = Instant::now();
+            }
+            let is_slow = last_result.elapsed() >= LONG_TEST || began.elapsed() >= patience;
+            let is_due = is_slow || matches!(event, RunEvent::Postponed(_));
             tell(event)?;
             if state.is_building.load(Ordering::Relaxed) {
                 state.is_superseded.store(build.has_ended(), Ordering::Relaxed);

@@ -4,11 +4,11 @@
 //! stale or foreign one) never becomes a test; a record of another version is an error, not a missing test.
 
 use crate::{build::binary::TestBinary, exit::error::Error, suite::job::Job};
+use delay_binaries::files::{has_libtest, section};
 use delay_formats::protocol::{
-    RecordError, TestRecord, parse_section,
+    Kind, RecordError, TestRecord, parse_section,
     record::{SECTION_ELF, SECTION_MACH_O, SECTION_PE},
 };
-use object::{Object as _, ObjectSection as _, ObjectSymbol as _};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -34,6 +34,18 @@ pub(crate) struct Test {
 }
 
 impl Test {
+    /// A delay test of a `binary`, in which libtest ignores the tests with the names in `ignored`.
+    pub(crate) fn new(binary: &Arc<TestBinary>, record: TestRecord, ignored: &BTreeSet<String>) -> Self {
+        Self {
+            binary: Arc::clone(binary),
+            ignored: ignored.contains(&record.path),
+            record,
+            unchanged: None,
+            beyond_bound: None,
+            accepted_findings: Vec::new(),
+        }
+    }
+
     /// Moves the test to its binary in a new build.
     pub(crate) fn renew(&mut self, rebuilt: &[Self]) {
         let Self { binary, unchanged, .. } = self;
@@ -60,8 +72,8 @@ pub(crate) struct Found {
     pub(crate) left_out: BTreeSet<String>,
     /// Whether the ordinary tests of all selected packages were looked for.
     pub(crate) has_ordinary: bool,
-    /// How many delay tests the binaries have, if only their ordinary tests were asked for.
-    pub(crate) delay_tests_left_out: usize,
+    /// The tests in the same binaries that need the other engine's build. Filters can match them, but they cannot be run.
+    pub(crate) other_kind: Vec<Test>,
 }
 
 /// The delay tests of `binaries`.
@@ -70,24 +82,32 @@ pub(crate) fn discover(binaries: Vec<TestBinary>) -> Result<Found, Error> {
     for binary in binaries {
         let bytes = fs::read(&binary.path).map_err(|error| Error::Binary { path: binary.path.clone(), error })?;
         let records = records(&binary, &bytes)?;
-        if records.is_empty() && (found.left_out.contains(&binary.package) || !has_libtest(&bytes)) {
+        if records.is_empty() && !has_libtest(&bytes) {
             continue;
         }
-        let all = list(&binary, &[])?;
-        if all.iter().any(|name| records.iter().all(|record| record.path != *name)) {
+        let (all, ignored, binary) = (list(&binary, &[])?, list(&binary, &["--ignored"])?, Arc::new(binary));
+        for path in all.iter().filter(|name| records.iter().all(|record| record.path != **name)) {
             found.left_out.insert(binary.package.clone());
+            let test = Test::new(&binary, ordinary_record(&binary, path), &ignored);
+            found.other_kind.push(Test { unchanged: Some(Job::default()), ..test });
         }
-        if !records.is_empty() {
-            found.tests.extend(known_to_libtest(binary, &all, records)?);
-        }
+        let known = records.into_iter().filter(|record| record.package == binary.package && all.contains(&record.path));
+        found.tests.extend(known.map(|record| Test::new(&binary, record, &ignored)));
     }
     Ok(found)
 }
 
-/// With `harness = false`, `--list` would run the program.
-pub(crate) fn has_libtest(executable: &[u8]) -> bool {
-    let is_its = |name: &str| name.contains("4test") && name.contains("test_main");
-    object::File::parse(executable).is_ok_and(|file| file.symbols().any(|symbol| symbol.name().is_ok_and(is_its)))
+/// The record of the ordinary test with this `path`, without its place in the source.
+fn ordinary_record(binary: &TestBinary, path: &str) -> TestRecord {
+    TestRecord {
+        package: binary.package.clone(),
+        krate: binary.crate_name().to_owned(),
+        path: path.to_owned(),
+        file: String::new(),
+        line: 0,
+        config: String::new(),
+        kind: Kind::Test,
+    }
 }
 
 /// The records in the `bytes` of the binary, each test once.
@@ -99,36 +119,13 @@ pub(crate) fn records(binary: &TestBinary, bytes: &[u8]) -> Result<Vec<TestRecor
     Ok(by_place.into_values().collect())
 }
 
-/// The link section in which delay tests leave their records.
-fn section(executable: &[u8]) -> Option<&[u8]> {
-    let file = object::File::parse(executable).ok()?;
-    let is_ours = |name: &str| [SECTION_ELF, SECTION_MACH_O, SECTION_PE].contains(&name);
-    file.sections().find(|section| section.name().is_ok_and(is_ours))?.data().ok()
-}
-
 /// The records of an executable: from its section or, if the linker renamed or merged that, from wherever the magic is.
 fn read_records(executable: &[u8]) -> Result<Vec<TestRecord>, RecordError> {
-    match section(executable) {
+    match section(executable, &[SECTION_ELF, SECTION_MACH_O, SECTION_PE]) {
         Some(section) => parse_section(section).into_iter().collect(),
         // The magic may stand in code that reads records; only a section is known to hold nothing else.
         None => Ok(parse_section(executable).into_iter().filter_map(Result::ok).collect()),
     }
-}
-
-/// Those of `records` that the binary lists.
-fn known_to_libtest(binary: TestBinary, all: &BTreeSet<String>, records: Vec<TestRecord>) -> Result<Vec<Test>, Error> {
-    let ignored = list(&binary, &["--ignored"])?;
-    let binary = Arc::new(binary);
-    let known = records.into_iter().filter(|record| record.package == binary.package && all.contains(&record.path));
-    let tests = known.map(|record| Test {
-        ignored: ignored.contains(&record.path),
-        binary: Arc::clone(&binary),
-        record,
-        unchanged: None,
-        beyond_bound: None,
-        accepted_findings: Vec::new(),
-    });
-    Ok(tests.collect())
 }
 
 /// The names libtest lists.
@@ -161,7 +158,7 @@ pub(crate) mod tests {
             file: format!("tests/{}.rs", id.rsplit("::").next().unwrap_or_default()),
             line: 7,
             config: "explorer=rtc;mode=ses".to_owned(),
-            kind: delay_formats::protocol::Kind::Test,
+            kind: Kind::Test,
         };
         Test {
             binary: Arc::new(binary),

@@ -14,8 +14,10 @@ use crate::{
 };
 
 /// A test is meant if it matches one of the words (or there are none), none of the skipped ones, and is as ignored as asked.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub(crate) struct Filter {
+    /// If there are any filtersets, a test also has to be in one of them.
+    filtersets: Vec<Filterset>,
     words: Vec<String>,
     skipped: Vec<String>,
     comparison: Comparison,
@@ -31,8 +33,9 @@ enum Comparison {
 impl Filter {
     /// The filter of the command line, with the words and options given behind `--`.
     pub(crate) fn new(arguments: &FilterArgs) -> Result<Self, Error> {
-        let FilterArgs { filters, filtersets: _, exact, skip, run_ignored, behind } = arguments;
+        let FilterArgs { filters, filtersets, exact, skip, run_ignored, behind } = arguments;
         let mut filter = Self {
+            filtersets: filtersets.clone(),
             words: filters.clone(),
             skipped: skip.clone(),
             comparison: if *exact { Comparison::Exact } else { Comparison::Substring },
@@ -74,8 +77,16 @@ impl Filter {
         self.words.iter().filter(is_unknown).map(|word| near_test(word, tests)).collect()
     }
 
-    /// The tests that are meant.
-    pub(crate) fn select(&self, tests: &[Test]) -> Vec<Test> {
+    /// The `tests` of a `workspace` that are meant.
+    pub(crate) fn select_in(&self, workspace: &Workspace, tests: &[Test]) -> Vec<Test> {
+        let mut tests = self.select(tests);
+        tests
+            .retain(|test| self.filtersets.is_empty() || self.filtersets.iter().any(|set| is_in(set, workspace, test)));
+        tests
+    }
+
+    /// The tests that are meant, if the filtersets are ignored.
+    fn select(&self, tests: &[Test]) -> Vec<Test> {
         let mut filter = self.clone();
         // The shell splits a name that was pasted as it is printed, `BINARY NAME`; as two words it would match the whole binary.
         filter.words.dedup_by(|name, binary| {
@@ -91,7 +102,7 @@ impl Filter {
 
     /// Whether `test` is meant.
     fn admits(&self, test: &Test) -> bool {
-        let Self { words, skipped, comparison, ignored } = self;
+        let Self { filtersets: _, words, skipped, comparison, ignored } = self;
         let names = names(test);
         let matches = |word: &String| match comparison {
             Comparison::Exact => names.contains(word),
@@ -110,11 +121,6 @@ impl Filter {
 pub(crate) fn is_in(set: &Filterset, workspace: &Workspace, test: &Test) -> bool {
     let (members, depends) = (&workspace.members(), &|user: &str, used: &str| workspace.depends(user, used));
     set.matches(&Subject { binary_id: &test.binary.id, test: &test.record.path, members, depends })
-}
-
-/// Keeps the `tests` that are in one of the `filtersets`, or all tests if there are no filtersets.
-pub(crate) fn retain_matching(filtersets: &[Filterset], workspace: &Workspace, tests: &mut Vec<Test>) {
-    tests.retain(|test| filtersets.is_empty() || filtersets.iter().any(|set| is_in(set, workspace, test)));
 }
 
 /// The one of `known` whose name is most like `wanted`, if it is like it at all.

@@ -21,7 +21,7 @@ use std::{
 pub(crate) const JOB_ENV: &str = "CARGO_DELAY_UNCHANGED_TEST";
 
 /// An unchanged test, and how to explore it.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Job {
     pub(crate) binary: PathBuf,
@@ -84,7 +84,7 @@ impl Job {
 }
 
 /// What to try on one test, and what to make of a finding.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Policy {
     /// The text of [`delay_sim::wire::Settings`].
     pub(crate) settings: String,

@@ -1,11 +1,6 @@
 //! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so each is taken unless it is a delay test.
 
-use super::{
-    build::{self, Built},
-    code_map::{self, Function},
-    own_code::{OwnCode, OwnCrate},
-    sometimes, unsafe_code,
-};
+use super::build::{self, Built, rustc::LIBRARY};
 use crate::{
     build::{binary::TestBinary, workspace::Workspace, wrapper::write},
     cli::{OutputArgs, UnchangedArgs, cargo::CargoArgs},
@@ -16,15 +11,10 @@ use crate::{
     },
 };
 use cargo_metadata::Target;
+use delay_binaries::{code_map, files::has_libtest, hooks, own_code::OwnCrate, sometimes, sources::Sources};
 use delay_formats::protocol::{Kind, TestRecord};
-use delay_sim::wire::{Code, FUNCTIONS_EXTENSION};
-use std::{
-    collections::{BTreeSet, HashMap},
-    ffi::OsString,
-    fs, io,
-    path::PathBuf,
-    sync::Arc,
-};
+use delay_sim::wire::FUNCTIONS_EXTENSION;
+use std::{ffi::OsString, fs, sync::Arc};
 
 /// Builds the `packages` for the simulator and returns their ordinary tests.
 pub(crate) fn find_tests(
@@ -44,7 +34,7 @@ pub(crate) fn find_tests(
             continue;
         };
         all.tests.extend(found.tests);
-        all.delay_tests_left_out += found.delay_tests_left_out;
+        all.other_kind.extend(found.other_kind);
     }
     Ok(all)
 }
@@ -71,31 +61,6 @@ fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str, libraries
     workspace.targets().filter_map(own_crate).collect()
 }
 
-/// Finds the user's functions by their source files. Also returns why `--check-memory` cannot be trusted with the binary, if so.
-fn read_sources(
-    functions: &[Function],
-    crates: &[OwnCrate],
-    lines: &addr2line::Loader,
-    built: &Built,
-    root: &str,
-) -> (OwnCode, Option<String>) {
-    let file_at = |address| Some(PathBuf::from(lines.find_location(address).ok()??.file?));
-    let mut own = OwnCode::new(crates, functions.iter().map(|it| (it.name.as_str(), it.addresses.start)), file_at);
-    let files = |own: &OwnCode, least: Code| -> BTreeSet<PathBuf> {
-        let wanted = functions.iter().filter(|function| code_map::classify(&function.name, own) >= least);
-        wanted.filter_map(|function| file_at(function.addresses.start)).collect()
-    };
-    // A closure from a dependency's macro counts as the user's function, but its file is the dependency's. Such files are skipped.
-    let is_own = |file: &PathBuf| crates.iter().any(|krate| file.starts_with(&krate.directory));
-    own.has_unsafe = files(&own, Code::Own).into_iter().filter(is_own).any(|file| unsafe_code::is_in(&file));
-    let obstacle = match &built.memory_hooks {
-        Some(Ok(())) => unsafe_code::find_assembly(&files(&own, Code::Crate), root),
-        Some(Err(why)) => Some(why.clone()),
-        None => None,
-    };
-    (own, obstacle)
-}
-
 /// `None` if the binary is not libtest's.
 fn tests_of(
     binary: &Arc<TestBinary>,
@@ -107,8 +72,8 @@ fn tests_of(
     let unreadable = |error| Error::Binary { path: binary.path.clone(), error };
     let bytes = fs::read(&binary.path).map_err(unreadable)?;
     let functions = code_map::functions(&bytes).map_err(unreadable)?;
-    build::check::hooks(&bytes, &functions).map_err(|why| Error::Hooks { binary: binary.id.clone(), why })?;
-    if !discover::has_libtest(&bytes) {
+    hooks::check(&bytes, &functions, LIBRARY).map_err(|why| Error::Hooks { binary: binary.id.clone(), why })?;
+    if !has_libtest(&bytes) {
         return Ok(None);
     }
     let names = discover::list(binary, &[])?;
@@ -116,11 +81,14 @@ fn tests_of(
         return Ok(Some(Found::default()));
     }
     let map = binary.path.with_extension("code-map").into_std_path_buf();
-    let lines =
-        addr2line::Loader::new(&binary.path).map_err(|error| unreadable(io::Error::other(error.to_string())))?;
-    let (krate, _hash) = binary.path.file_name().and_then(|name| name.rsplit_once('-')).unwrap_or_default();
-    let crates = own_crates(workspace, binary, krate, &built.libraries);
-    let (own, memory_obstacle) = read_sources(&functions, &crates, &lines, built, workspace.root().as_str());
+    let sources = Sources::read(binary.path.as_std_path(), &functions).map_err(unreadable)?;
+    let krate = binary.crate_name();
+    let own = sources.own_code(&own_crates(workspace, binary, krate, &built.libraries));
+    let memory_obstacle = match &built.memory_hooks {
+        Some(Ok(())) => sources.find_assembly(&own, workspace.root().as_str()),
+        Some(Err(why)) => Some(why.clone()),
+        None => None,
+    };
     let (owners, short_names) = code_map::map(&functions, &own);
     write(&map, &owners).map_err(unreadable)?;
     write(&map.with_extension(FUNCTIONS_EXTENSION), short_names.as_bytes()).map_err(unreadable)?;
@@ -128,11 +96,9 @@ fn tests_of(
     let has_delay = functions.iter().any(|function| function.name.starts_with("delay_harness::"));
     let delay_tests = if has_delay { discover::records(binary, &bytes)? } else { Vec::new() };
     let ignored = discover::list(binary, &["--ignored"])?;
-    let starts: HashMap<&str, u64> = functions.iter().map(|it| (it.name.as_str(), it.addresses.start)).collect();
     let conditions = sometimes::Lines::read(&bytes).map_err(unreadable)?;
     let test = |path: String| {
-        let place = starts.get(&*format!("{krate}::{path}")).and_then(|start| lines.find_location(*start).ok()?);
-        let (file, line) = place.and_then(|place| place.file.zip(place.line)).unwrap_or_default();
+        let (file, line) = sources.place_of(&format!("{krate}::{path}")).unwrap_or_default();
         let file = code_map::short_path(file, workspace.root().as_str());
         let (package, krate) = (binary.package.clone(), krate.to_owned());
         let job = Job {
@@ -162,16 +128,11 @@ fn tests_of(
             memory_obstacle: memory_obstacle.clone(),
         };
         let record = TestRecord { package, krate, path, file, line, config: String::new(), kind: Kind::Test };
-        Test {
-            binary: Arc::clone(binary),
-            ignored: ignored.contains(&record.path),
-            record,
-            unchanged: Some(job),
-            beyond_bound: None,
-            accepted_findings: Vec::new(),
-        }
+        Test { unchanged: Some(job), ..Test::new(binary, record, &ignored) }
     };
-    let ordinary = names.into_iter().filter(|name| delay_tests.iter().all(|record| record.path != *name));
-    let delay_tests_left_out = delay_tests.iter().filter(|record| record.kind == Kind::Test).count();
-    Ok(Some(Found { tests: ordinary.map(test).collect(), delay_tests_left_out, ..Found::default() }))
+    let ordinary = names.iter().filter(|name| delay_tests.iter().all(|record| record.path != **name));
+    let tests = ordinary.cloned().map(test).collect();
+    let left_out = delay_tests.into_iter().filter(|record| record.kind == Kind::Test && names.contains(&record.path));
+    let other_kind = left_out.map(|record| Test::new(binary, record, &ignored)).collect();
+    Ok(Some(Found { tests, other_kind, ..Found::default() }))
 }

@@ -87,6 +87,18 @@ pub fn end_faults() {
 }
 
 /// Spends no delays or faults on what the test has done so far. Does nothing under plain `cargo test`.
+///
+/// In a test with nodes, up to eight random incidents begin from a copy of the cluster at this call, with its memory and its
+/// temporary directory. They share their seed, and differ in their faults and their environment. `-v` counts those incidents.
+///
+/// A failure is run again from the beginning of the test, and its trace replays from there. A restored file can have another
+/// modification time or inode. If an incident fails only from a copy, it counts as passing, and no further copy is made.
+///
+/// Each incident starts its own cluster in these cases:
+///
+/// - The start takes fewer than 10,000 steps.
+/// - The test changes files outside its temporary directory, or keeps links or more than 16 MiB in that directory.
+/// - Before this call, the test has used a pipe, a Unix socket or its process id, or has taken a lock with `F_OFD_SETLK` that it still holds.
 pub fn explore_from_here() {
     call("explore", "");
 }

@@ -8,7 +8,7 @@ use super::{
     alignment::{Alignment, alignments, messages, nudge},
     first_missing,
 };
-use crate::{allowance, driver::Runner, execution::Execution};
+use crate::{allowance, execution::Execution};
 use delay_sim::wire::{Act, Activity, Fact, Schedule, Stream, mix};
 use std::{io, time::Duration};
 
@@ -31,7 +31,7 @@ fn disturbs_set_up(execution: &Execution) -> bool {
     })
 }
 
-impl<R: Runner> Search<'_, R> {
+impl Search<'_> {
     /// Returns a run with the saved failure, if there is one.
     pub(super) fn move_faults(&mut self, deadline: Duration) -> io::Result<Option<Run>> {
         let saved = &self.incident.schedule;

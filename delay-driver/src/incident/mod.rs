@@ -13,11 +13,7 @@ mod anchors;
 mod calls;
 mod faults;
 
-use crate::{
-    allowance,
-    driver::{Driver, Runner},
-    execution::Execution,
-};
+use crate::{allowance, driver::Driver, execution::Execution};
 pub use alignment::Message;
 use anchors::DETOUR;
 use delay_sim::wire::{Deviation, Explorer, Fact, Injection, Label, Limits, Schedule, Settings, mix};
@@ -101,7 +97,7 @@ impl Incident {
     }
 
     /// Runs the schedule exactly as it was saved.
-    pub fn replay<R: Runner>(&self, driver: &mut Driver<R>) -> io::Result<Staged> {
+    pub fn replay(&self, driver: &mut Driver) -> io::Result<Staged> {
         let exact = driver.narrate(&self.schedule)?;
         let missing = self.missing_in(&exact).filter(|_| exact.passes() || exact.failure().is_some());
         let (has_failed, run) = (exact.failure().is_some(), (self.schedule.clone(), exact));
@@ -111,9 +107,9 @@ impl Incident {
 
     /// Replays the schedule, and searches around it if the replay passes or does not fit. `is_saved_failure` judges a narrated
     /// execution that has failed. The seed and the bound of the driver's budget have no effect.
-    pub fn stage<R: Runner>(
+    pub fn stage(
         &self,
-        driver: &mut Driver<R>,
+        driver: &mut Driver,
         is_saved_failure: &dyn Fn(&Execution) -> io::Result<bool>,
     ) -> io::Result<Staged> {
         let staged = self.replay(driver)?;
@@ -148,8 +144,8 @@ impl Variant {
     }
 }
 
-struct Search<'a, R> {
-    driver: &'a mut Driver<R>,
+struct Search<'a> {
+    driver: &'a mut Driver,
     incident: &'a Incident,
     is_saved_failure: &'a dyn Fn(&Execution) -> io::Result<bool>,
     staged: Staged,
@@ -160,7 +156,7 @@ struct Search<'a, R> {
     work: u64,
 }
 
-impl<R: Runner> Search<'_, R> {
+impl Search<'_> {
     fn run(mut self) -> io::Result<Staged> {
         let time = (self.driver.budget.total_time() / 4).max(TIME_MIN);
         let deadline = self.driver.runner.elapsed().saturating_add(time);

@@ -1,7 +1,7 @@
 //! Makes an incident as mild as its failure allows: fewer faults, then smaller partitions and shorter outages.
 
 use super::Minimiser;
-use crate::{budget::Budget, driver::Runner, random_incidents::Incidents};
+use crate::{budget::Budget, random_incidents::Incidents};
 use delay_formats::shrink::remove_unneeded;
 use delay_sim::wire::{Disruption, Draw, Explorer, Fact, Fault, Injection, MILLISECOND, Schedule, Settings, Switch};
 use std::io;
@@ -45,7 +45,7 @@ fn milder(injection: &Injection, end: u64) -> Vec<Injection> {
     others
 }
 
-impl<R: Runner> Minimiser<'_, R> {
+impl Minimiser<'_> {
     /// Leaving out latency or a fault shifts all later events away from their faults. So after shrinking the incident, this samples
     /// new ones without latency: first without outages, so that a failure is not taken for a risk, and then with fewer faults.
     pub(super) fn reduce_incident(&mut self, schedule: &Schedule) -> io::Result<Schedule> {

@@ -4,7 +4,7 @@ mod incident;
 
 use crate::{
     budget::Budget,
-    driver::{Divergence, Driver, Runner},
+    driver::{Divergence, Driver},
     execution::{Execution, Outcome},
     risk::{Risk, Search},
     search::find_execution,
@@ -89,8 +89,8 @@ impl Unconfirmed {
 }
 
 /// Minimises a `schedule` that has ended in `failure`, and repeats the failure with all of its events.
-pub fn confirm<R: Runner>(
-    driver: &mut Driver<R>,
+pub fn confirm(
+    driver: &mut Driver,
     schedule: &Schedule,
     failure: &Execution,
     origin: &str,
@@ -134,8 +134,8 @@ pub fn confirm<R: Runner>(
     }))
 }
 
-struct Minimiser<'a, R> {
-    driver: &'a mut Driver<R>,
+struct Minimiser<'a> {
+    driver: &'a mut Driver,
     failure: &'a Execution,
     /// When searches for other schedules end, on the runner's clock.
     search_deadline: Duration,
@@ -143,7 +143,7 @@ struct Minimiser<'a, R> {
     deadline: Duration,
 }
 
-impl<R: Runner> Minimiser<'_, R> {
+impl Minimiser<'_> {
     /// The time that is left for removing deviations, if any.
     fn time_left(&self) -> Option<Duration> {
         let left = self.deadline.saturating_sub(self.driver.runner.elapsed());

@@ -5,11 +5,7 @@
 //! request depends on the earlier one if it gets another kind of answer without that one.
 
 use super::searches::default_schedule;
-use crate::{
-    driver::{Driver, Runner},
-    execution::Execution,
-    outcome::values::is_id,
-};
+use crate::{driver::Driver, execution::Execution, outcome::values::is_id};
 use delay_sim::{
     http::Message,
     scenario::{Callable, Text},
@@ -71,8 +67,8 @@ fn altered(word: &str) -> String {
 }
 
 /// Whether the second request of the `pair` in these `settings` uses a short value from the responses since the first.
-pub(super) fn uses_short_value<R: Runner>(
-    driver: &mut Driver<R>,
+pub(super) fn uses_short_value(
+    driver: &mut Driver,
     settings: &Settings,
     requests: &[Callable],
     pair @ [first, second]: [usize; 2],

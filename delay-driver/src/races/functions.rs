@@ -2,7 +2,7 @@
 
 use super::searches::{check_serial_order, confirmed, settings_for};
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     search::{Pass, Searched, find_failure},
     survey::{Stop, Survey},
 };
@@ -17,12 +17,7 @@ pub(crate) fn scenario_of_functions(calls: &[Callable]) -> Scenario {
 }
 
 /// Searches the one scenario of the `calls`, in one of so many `parts` of the time that is left.
-pub(super) fn explore<R: Runner>(
-    driver: &mut Driver<R>,
-    survey: &mut Survey,
-    calls: &[Callable],
-    parts: u32,
-) -> Result<(), Stop> {
+pub(super) fn explore(driver: &mut Driver, survey: &mut Survey, calls: &[Callable], parts: u32) -> Result<(), Stop> {
     let scenario = scenario_of_functions(calls);
     let (name, settings) =
         (format!("a race of {}", count(scenario.racing_slots().len() as u64, "call")), settings_for(survey, scenario));

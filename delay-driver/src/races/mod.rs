@@ -11,7 +11,7 @@ mod requests;
 mod searches;
 
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     survey::{Stop, Survey},
 };
 use delay_formats::numbers::count;
@@ -39,7 +39,7 @@ pub(crate) fn by_race(callables: &[Callable]) -> BTreeMap<u32, Vec<Callable>> {
 }
 
 /// Searches all races of a test, and adds the results to `survey`.
-pub(crate) fn explore<R: Runner>(driver: &mut Driver<R>, survey: &mut Survey) -> Result<(), Stop> {
+pub(crate) fn explore(driver: &mut Driver, survey: &mut Survey) -> Result<(), Stop> {
     let mut races = by_race(&survey.first.callables);
     let requests = races.remove(&REQUESTS).unwrap_or_default();
     driver.oracle.requests = Some(requests.clone());

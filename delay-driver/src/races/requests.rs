@@ -11,7 +11,7 @@ use crate::{
     accepted::PAIR_SEPARATOR,
     allowance::Allowance,
     budget::Budget,
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::{Execution, Outcome},
     minimise::Finding,
     names::OPERATION_SEPARATOR,
@@ -146,8 +146,8 @@ fn shares_cell(narrated: &Execution) -> bool {
         && ["already borrowed", "already mutably borrowed"].iter().any(|it| output.contains(it))
 }
 
-struct Racer<'a, R> {
-    driver: &'a mut Driver<R>,
+struct Racer<'a> {
+    driver: &'a mut Driver,
     survey: &'a mut Survey,
     requests: &'a [Callable],
     /// The keys of the pairs that have a finding.
@@ -163,7 +163,7 @@ struct Racer<'a, R> {
     is_parallel: bool,
 }
 
-impl<R: Runner> Racer<'_, R> {
+impl Racer<'_> {
     fn settings(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Settings {
         let settings = settings_for(self.survey, Scenario { race: REQUESTS, before, callers, ..Scenario::default() });
         if self.is_parallel { settings.without(Switch::AsWritten) } else { settings }
@@ -438,11 +438,7 @@ impl<R: Runner> Racer<'_, R> {
     }
 }
 
-pub(super) fn explore<R: Runner>(
-    driver: &mut Driver<R>,
-    survey: &mut Survey,
-    requests: &[Callable],
-) -> Result<(), Stop> {
+pub(super) fn explore(driver: &mut Driver, survey: &mut Survey, requests: &[Callable]) -> Result<(), Stop> {
     let found: BTreeSet<_> = survey.unaccepted_risks().filter_map(pair_key).collect();
     let has_writes = requests.iter().any(|it| matches!(it.role, Role::Call | Role::Unhandled));
     let counts =

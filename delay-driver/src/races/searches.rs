@@ -1,7 +1,7 @@
 //! What the searches of all three kinds of race have in common.
 
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     minimise::{Finding, confirm},
     risk::Risk,
     search::Searched,
@@ -22,23 +22,19 @@ pub(super) fn settings_for(survey: &Survey, scenario: Scenario) -> Settings {
     Settings { scenario: Some(scenario), faults: Vec::new(), ..settings }
 }
 
-pub(super) fn default_schedule<R: Runner>(driver: &Driver<R>, settings: &Settings) -> Schedule {
+pub(super) fn default_schedule(driver: &Driver, settings: &Settings) -> Schedule {
     Schedule::new(settings.clone(), driver.budget.seed, Vec::new())
 }
 
 /// Minimises the schedule that a search has found.
-pub(super) fn confirmed<R: Runner>(
-    driver: &mut Driver<R>,
-    searched: &Searched,
-    origin: &str,
-) -> Result<Option<Finding>, Stop> {
+pub(super) fn confirmed(driver: &mut Driver, searched: &Searched, origin: &str) -> Result<Option<Finding>, Stop> {
     let Some((schedule, execution)) = &searched.found else { return Ok(None) };
     confirm(driver, schedule, execution, origin)?.map(Some).map_err(Stop::Unconfirmed)
 }
 
 /// Runs the calls of a scenario in their own order. Says what is wrong if those that should return do not.
-pub(super) fn check_serial_order<R: Runner>(
-    driver: &mut Driver<R>,
+pub(super) fn check_serial_order(
+    driver: &mut Driver,
     settings: &Settings,
     calls: &[Callable],
 ) -> io::Result<Option<String>> {

@@ -39,6 +39,7 @@ impl Runner for SlowGuardedTest {
 fn a_probe_that_ran_out_of_time_is_repeated_with_more() {
     let mut driver = Driver::new(SlowGuardedTest, Budget::default());
     let late = Schedule::new(settings(), 0, vec![deviation(0, delay::LATE + 1)]);
-    assert!(driver.run(&late, driver.budget.limits(Duration::ZERO)).unwrap().failure().is_some());
+    let limits = driver.budget.limits(Duration::ZERO);
+    assert!(driver.run(&late, limits).unwrap().failure().is_some());
     assert!(driver.run_to_end(&late).unwrap().passes());
 }

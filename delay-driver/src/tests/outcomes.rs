@@ -59,7 +59,7 @@ impl<F: Fn(Option<&[usize]>, u64) -> Vec<Call>> Runner for Service<F> {
 }
 
 /// Races two copies of a request.
-fn race(service: impl Fn(Option<&[usize]>, u64) -> Vec<Call>) -> Rc<Execution> {
+fn race(service: impl Fn(Option<&[usize]>, u64) -> Vec<Call> + 'static) -> Rc<Execution> {
     let (mut driver, [name, source, response]) = (Driver::new(Service(service), Budget::default()), Default::default());
     let request =
         Callable { race: REQUESTS, form: Form::Requests, role: Role::Call, caller: 0, name, source, response };
@@ -80,6 +80,7 @@ struct Seen {
 }
 
 /// A shop whose features are the bits of a number. A payment reads the count of payments, may charge a card, and writes that count.
+#[derive(Clone, Copy)]
 struct Shop(u64);
 
 impl Shop {
@@ -130,7 +131,7 @@ fn requests_are_a_finding_exactly_if_no_serial_order_has_their_effects_and_their
             let seen = shop.run(turns.into_iter());
             let served: Vec<usize> = (0..2).filter(|caller| !seen.is_refused[*caller]).collect();
             let is_correct = seen == Seen { is_refused: seen.is_refused, ..shop.serially(&served) };
-            let execution = race(|order, noise| shop.calls(order.map_or(seen, |it| shop.serially(it)), noise));
+            let execution = race(move |order, noise| shop.calls(order.map_or(seen, |it| shop.serially(it)), noise));
             let report = format!("{:b} {seen:?} {:#?}", shop.0, execution.mismatch);
             assert_eq!(execution.failure(), (!is_correct).then_some(Failure::NotSerial), "{report}");
             assert!(!report.contains("SEKRET"), "{report}");
@@ -157,9 +158,10 @@ fn the_name_of_a_finding_has_all_fields_that_differ_and_none_of_their_values() {
 /// Whether `raced` is a finding, given the `serial` outcomes of one and of two copies. An outcome has the responses to the copies
 /// and the later reads, with bars between them, and perhaps a failed assertion. `RANDOM` differs in each run.
 fn is_finding(serial: [&str; 2], raced: &str) -> bool {
-    let execution = race(|order, noise| {
+    let (serial, raced) = (serial.map(str::to_owned), raced.to_owned());
+    let execution = race(move |order, noise| {
         let text = order
-            .map_or(raced, |it| ["200 []", serial[0], serial[1]][it.len()])
+            .map_or(&*raced, |it| ["200 []", &serial[0], &serial[1]][it.len()])
             .replace("RANDOM", &(noise >> 32).to_string());
         let (mut parts, mut calls) = (text.split('|'), vec![exchange(Source::Request, POST, ""); 2]);
         for slot in order.unwrap_or(&[0, 1]) {
@@ -240,7 +242,7 @@ fn an_internal_error_of_an_operation_is_no_refusal() {
         (graphql, r#"{"errors":[{},{"extensions":{"code":"INTERNAL_SERVER_ERROR"}}]}"#, true),
         (graphql, r#"{"errors":[{"extensions":{"code":"CONFLICT"}}]}"#, false),
     ] {
-        let execution = race(|order, _| {
+        let execution = race(move |order, _| {
             let second = if order.is_some() { "{}" } else { error };
             ["{}", second].map(|body| exchange(Source::Request, &post(request), &format!("200 {body}"))).into()
         });
@@ -290,7 +292,7 @@ fn a_body_beyond_the_limit_still_counts_and_is_named() {
             ..exchange(Source::Request, POST, "")
         }
     });
-    let execution = race(|order, _| vec![if order.is_some() { serial.clone() } else { raced.clone() }; 2]);
+    let execution = race(move |order, _| vec![if order.is_some() { serial.clone() } else { raced.clone() }; 2]);
     assert_eq!(execution.failure(), Some(Failure::NotSerial));
     assert_eq!(
         execution.observations.oversized().next().unwrap(),

@@ -43,7 +43,7 @@ pub enum Event {
     Finding(Finding),
     /// A failure of an unchanged test that does not count.
     SetAside(SetAside),
-    /// A pinned trace was replayed or recorded.
+    /// A pinned trace was replayed or recorded. A later event with the same path replaces this one.
     Pin(Pin),
     /// The outcome of a replay request.
     Replayed(Replayed),

@@ -7,6 +7,27 @@
 //! A call that blocks lets other threads use the devices, so it cannot borrow one. It borrows the [`Sim`] instead, together with
 //! its subject: a [`descriptors::Descriptor`], a [`files::Name`], a [`transfer::Transfer`] or the word of a lock.
 //!
+//! # Adding a function
+//! 1. Define it in a `wrap!` block of the file for its subject. The body runs inside a simulation, and gets the `Sim` and
+//!    libc's arguments. `NAME::real` is libc's own function.
+//! 2. Take a step first if another process could tell when the call happens. Never block in the real kernel.
+//!
+//!    | the call | use |
+//!    |---|---|
+//!    | reads files, or changes them | `sim.before_looking_at_files(path)`, or `sim.before_file_change(path)`, which is also a crash point |
+//!    | changes the contents or names of files | a method of `Descriptor` or `Name` in `files.rs`, so that a crash can undo the change |
+//!    | uses a socket or a pipe | `sim.before_socket_use()`, and `sim.delivered(result)` to wake those who wait for that descriptor |
+//!    | reads a clock, or draws random bytes | `sim.read_clock`, which takes the step itself, or `sim.draws_real_bytes` and `fill`; all are in `repeatable.rs` |
+//!    | waits | `sim.block(wait, deadline)`, or `Descriptor::retry`; the call that ends the wait uses `Scheduler::wake` |
+//!    | cannot be simulated | `sim.refuse("..")`, which leaves the test open |
+//!
+//! 3. If programs also make the call by its number, add it to `namesake` in `syscalls.rs`.
+//! 4. A new step, or a shift of the clock or the random numbers, changes the meaning of saved traces. Add a `Rule` with the present revision to `wire/revision.rs`,
+//!    and pass the call on unless `sim.scheduler.follows` that rule. If the top of that file lists the present revision as released, raise `REVISION` first.
+//! 5. Add a test to `cargo-delay/tests/unchanged/correct.rs`. The end-to-end tests run that file both with and without the simulator.
+//!
+//! `cargo clippy -p delay-sim --features simulator` compiles all layers. A new file needs only its `mod` line.
+//!
 //! # Safety
 //! All functions in `wrap!` share one argument. Each has the contract of its namesake in libc, which its caller keeps. It reads and
 //! writes only what that contract allows, or hands its arguments to a function with the same contract. Every other unsafe function

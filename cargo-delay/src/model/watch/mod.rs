@@ -25,8 +25,8 @@ use crate::{
     cli::cargo::CargoArgs,
     exit::error::Error,
 };
+use delay_binaries::files::wrapped_functions;
 use delay_formats::profile::{ENGINE, SOLVER};
-use object::{Object, ObjectSymbol};
 use std::{
     env,
     ffi::OsString,
@@ -149,8 +149,7 @@ fn overrule(words: &mut Vec<OsString>) {
 /// Has the linker put each `__wrap_` function of the hooks in the place of the one that it is named after.
 fn wrapped(hooks: &Path) -> io::Result<String> {
     let bytes = fs::read(hooks)?;
-    let object = object::File::parse(&*bytes).map_err(io::Error::other)?;
-    let names = object.symbols().filter_map(|symbol| symbol.name().ok()?.strip_prefix("__wrap_"));
+    let names = wrapped_functions(&bytes)?.into_iter();
     Ok(names.fold("-Clink-arg=-Wl".to_owned(), |flag, name| flag + ",--wrap=" + name))
 }
 

@@ -14,6 +14,7 @@ use crate::build::{
     toolchain::hash,
     wrapper::{is_local, output_stem, programs, read_stamp, value},
 };
+use delay_binaries::files::checksum;
 use delay_formats::{profile::SOLVER, site::PACKAGES};
 use std::{
     collections::BTreeMap,
@@ -74,8 +75,9 @@ impl Call {
         let root = texts.iter().map(Path::new).find(|path| path.ends_with("src/lib.rs"))?;
         hash_files(root.parent()?, &mut sources).ok()?;
         let externs = texts.windows(2).filter(|pair| pair[0] == "--extern");
-        let dependencies: Vec<u64> =
-            externs.map(|pair| fs::read(pair[1].split_once('=')?.1).ok().map(hash)).collect::<Option<_>>()?;
+        let dependencies: Vec<u64> = externs
+            .map(|pair| fs::read(pair[1].split_once('=')?.1).ok().map(|it| checksum(&it)))
+            .collect::<Option<_>>()?;
         let own_path = directory.to_str()?;
         let relevant = texts.iter().filter(|text| !text.starts_with("--diagnostic-width="));
         let arguments: Vec<String> = relevant.map(|text| text.replace(own_path, "")).collect();
@@ -134,6 +136,6 @@ fn hash_files(path: &Path, hashes: &mut BTreeMap<PathBuf, u64>) -> io::Result<()
     if path.is_dir() {
         return fs::read_dir(path)?.try_for_each(|entry| hash_files(&entry?.path(), hashes));
     }
-    hashes.insert(path.to_owned(), hash(fs::read(path)?));
+    hashes.insert(path.to_owned(), checksum(&fs::read(path)?));
     Ok(())
 }

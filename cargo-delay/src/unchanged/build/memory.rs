@@ -13,7 +13,7 @@ use crate::build::{
     toolchain::Toolchain,
     wrapper::{is_local, is_optimised, links, write},
 };
-use object::{Object as _, ObjectSection as _, read::archive::ArchiveFile};
+use delay_binaries::{files::bitcode, unsafe_code::PORTABLE_UNDER_MIRI};
 use std::{
     env,
     ffi::OsString,
@@ -24,9 +24,6 @@ use std::{
 
 /// The `codegen-units` by which the wrapper of rustc recognises a crate of this build. No real profile has this number.
 pub(super) const MARKER: &str = "40504";
-
-/// These packages fence in assembly, except under Miri. They are compiled with `--cfg=miri`, so that the hooks see their fences.
-pub(crate) const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-listener"];
 
 /// The object with hooks, in the directory `build`, which is emptied when the toolchain changes.
 const STD_OBJECT: &str = "hooked-std.o";
@@ -90,19 +87,6 @@ fn run(command: &mut Command) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// The bitcode of each object in an rlib.
-fn bitcode(rlib: &[u8]) -> object::Result<Vec<&[u8]>> {
-    let mut modules = Vec::new();
-    for member in ArchiveFile::parse(rlib)?.members() {
-        let member = member?;
-        if member.name().ends_with(b".o") {
-            let section = object::File::parse(member.data(rlib)?)?.section_by_name(".llvmbc").map(|it| it.data());
-            modules.extend(section.transpose()?);
-        }
-    }
-    Ok(modules)
-}
-
 /// Writes the bitcode of std and libtest in `libraries` to files in `scratch`, and returns those files.
 fn extract_bitcode(libraries: &Path, scratch: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
@@ -111,7 +95,7 @@ fn extract_bitcode(libraries: &Path, scratch: &Path) -> io::Result<Vec<PathBuf>>
             |name: &str| name.starts_with(library) && Path::new(name).extension().is_some_and(|it| it == "rlib");
         let rlib = fs::read_dir(libraries)?.flatten().find(|entry| entry.file_name().to_str().is_some_and(is_it));
         let rlib = fs::read(rlib.ok_or(io::ErrorKind::NotFound)?.path())?;
-        let modules = bitcode(&rlib).ok().filter(|modules| !modules.is_empty());
+        let modules = bitcode(&rlib).filter(|modules| !modules.is_empty());
         for module in modules.ok_or_else(|| io::Error::other("its libraries have no bitcode"))? {
             files.push(scratch.join(format!("{}.bc", files.len())));
             fs::write(&files[files.len() - 1], module)?;

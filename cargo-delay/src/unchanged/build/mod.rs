@@ -1,6 +1,5 @@
 //! Builds the simulator, and the user's tests against it, in a target directory of their own.
 
-pub(super) mod check;
 mod dep_info;
 pub(super) mod fast;
 mod libraries;

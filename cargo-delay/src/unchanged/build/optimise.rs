@@ -9,10 +9,8 @@
 //! Nearly every service hashes a password or compresses something, and would have to be built twice for that. So a dependency that
 //! only computes is hot from the first build on.
 
-use crate::{
-    build::{instrument, wrapper},
-    unchanged::code_map::demangle,
-};
+use crate::build::{instrument, wrapper};
+use delay_binaries::code_map::demangle;
 use serde::Deserialize;
 use std::{
     collections::{HashMap, HashSet},

@@ -1,10 +1,8 @@
 //! The simulator's part of the proof of a toolchain (`build/proof/mod.rs`): runs the probe's default schedule, and reads its steps.
 
-use super::check;
-use crate::{
-    build::proof::{Access, Observed, Probe, SIMULATOR_PROBE},
-    unchanged::{code_map, own_code::OwnCode},
-};
+use super::rustc::LIBRARY;
+use crate::build::proof::{Access, Observed, Probe, SIMULATOR_PROBE};
+use delay_binaries::{code_map, hooks, own_code::OwnCode};
 use delay_sim::wire::{
     Culprit, FUNCTIONS_EXTENSION, ForcedSelect, Kind, Limits, MAP_ENV, OUTPUT_ENV, Pace, Reply, Schedule, Settings,
 };
@@ -46,7 +44,7 @@ fn run(executable: &Path, mut command: Command) -> io::Result<Observed> {
     let [map, output] = ["code-map", "output"].map(|extension| executable.with_extension(extension));
     let bytes = fs::read(executable)?;
     let functions = code_map::functions(&bytes)?;
-    check::hooks(&bytes, &functions).map_err(io::Error::other)?;
+    hooks::check(&bytes, &functions, LIBRARY).map_err(io::Error::other)?;
     let (owners, names) = code_map::map(&functions, &OwnCode::new(&[], [].into_iter(), |_| None));
     fs::write(&map, owners)?;
     fs::write(map.with_extension(FUNCTIONS_EXTENSION), names)?;

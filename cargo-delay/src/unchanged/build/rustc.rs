@@ -32,7 +32,7 @@ pub(super) const HOST_FLAGS_ENV: &str = "CARGO_DELAY_HOST_RUSTFLAGS";
 pub(super) const FLAG_SEPARATOR: &str = "\x1f";
 
 /// The file of the simulator.
-pub(super) const LIBRARY: &str = "libdelay_sim.so";
+pub(crate) const LIBRARY: &str = "libdelay_sim.so";
 
 /// The file that is locked while the simulator is built.
 pub(super) const SIMULATOR_LOCK: &str = "sim/lock";

@@ -35,7 +35,7 @@ fn find(notes: &[Event], from: usize, wanted: &str) -> Option<usize> {
     (from..notes.len()).find(|at| words(&line(&notes[*at])).contains(&words(wanted)))
 }
 
-impl Session<'_> {
+impl Session {
     pub(super) fn attach(&mut self, trace: &Path, arguments: &AttachArgs) -> io::Result<ExitCode> {
         let (then, staged) = self.load_and_run(trace)?;
         let (schedule, execution) = staged.run;

@@ -5,11 +5,11 @@ use crate::run::user_files::{Journal, Journals};
 use delay_driver::execution::Execution;
 use delay_sim::{
     journal::JOURNAL_ENV,
-    wire::{Fact, Limits, OUTPUT_ENV, Reply, Schedule},
+    wire::{Fact, Limits, OUTPUT_ENV, Schedule},
 };
 use std::{
     fs,
-    io::{self, BufRead as _, BufReader, Write as _},
+    io::{self, BufReader, Write as _},
     path::{Path, PathBuf},
     process::{self, Child, ChildStdin, ChildStdout, Command, Stdio},
 };
@@ -176,28 +176,8 @@ impl Connection {
     }
 
     fn send(&mut self, request: &str) -> io::Result<Option<Execution>> {
-        // If it has ended, the missing answer says more.
+        // If the test binary has ended, the missing answer reports that.
         let _ = self.requests.write_all(request.as_bytes());
-        let (mut execution, mut bytes) = (Execution::default(), Vec::new());
-        while self.replies.read_until(b'\n', &mut bytes)? > 0 {
-            // `from_utf8` is quicker than the lossy conversion, and nearly all lines are valid.
-            let line = str::from_utf8(&bytes).map_or_else(|_| String::from_utf8_lossy(&bytes), Into::into);
-            match Reply::parse(line.trim_end_matches('\n')) {
-                Some(Reply::Candidate(candidate)) => execution.candidates.push(candidate),
-                Some(Reply::Swept(swept)) => execution.swept.push(swept),
-                Some(Reply::Taken(taken)) => execution.taken.push(taken),
-                Some(Reply::Event(event)) => execution.events.push(event),
-                Some(Reply::Activity(activity)) => execution.timeline.push(activity),
-                Some(Reply::Stack(stack)) => execution.stacks.push(stack),
-                Some(Reply::Callable(callable)) => execution.callables.push(callable),
-                Some(Reply::Call(call)) => execution.calls.push(call),
-                Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
-                Some(Reply::Totals(totals)) => execution.totals = totals,
-                Some(Reply::Exit(status)) => return Ok(Some(Execution { status, ..execution })),
-                None => {}
-            }
-            bytes.clear();
-        }
-        Ok(None)
+        Execution::read(&mut self.replies)
     }
 }

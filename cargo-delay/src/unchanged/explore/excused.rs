@@ -9,7 +9,7 @@ use delay_formats::{
 use delay_sim::scenario::REQUESTS;
 use std::io;
 
-impl Session<'_> {
+impl Session {
     /// Tells the runner of each distinct failure, and returns the lines for the details. Each failure costs an execution, so
     /// this happens only if the user gets to see the details.
     pub(super) fn name_excused_failures(&mut self) -> io::Result<Vec<String>> {

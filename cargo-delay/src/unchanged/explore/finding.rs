@@ -44,7 +44,7 @@ fn limits_to_state(faults: &[Injection]) -> String {
     )
 }
 
-impl Session<'_> {
+impl Session {
     /// Ends the test with a failing schedule that is not minimised yet, and needs no risk.
     pub(super) fn minimise_and_fail(
         &mut self,

@@ -13,7 +13,7 @@ use delay_formats::{protocol::PinState, trace::Trace};
 use delay_sim::wire::{Deviation, MAIN, Pace, Switch, TEST_HOST};
 use std::io;
 
-impl Session<'_> {
+impl Session {
     /// Replays the `incident` of a `trace`, and searches around it if the trace has a failure that the replay does not show.
     pub(super) fn stage(&mut self, incident: &Incident, trace: &Trace) -> io::Result<Staged> {
         let before = self.driver.budget;

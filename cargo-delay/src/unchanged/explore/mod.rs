@@ -7,14 +7,13 @@ mod attributes;
 mod budget;
 mod checkout;
 mod connection;
-mod constants;
 mod excused;
 mod fast_build;
 mod finding;
 mod gateway;
 mod incident;
+mod lazy_names;
 mod lookahead;
-mod names;
 mod pasted_test;
 mod profile;
 mod saved_directory;
@@ -37,17 +36,19 @@ use std::{env, io, path::PathBuf, process::ExitCode, time::Instant};
 
 /// Does what the runner asks of the test. `job` is a [`Job`] as JSON.
 pub(crate) fn run(job: &str) -> io::Result<ExitCode> {
-    let (job, emitter, started): (Job, _, _) = (serde_json::from_str(job)?, Emitter::from_env(), Instant::now());
+    // This process explores one test, so the job and the emitter live as long as the process.
+    let job: &Job = Box::leak(Box::new(serde_json::from_str::<Job>(job)?));
+    let (emitter, started) = (&*Box::leak(Box::new(Emitter::from_env())), Instant::now());
     if let Some((trace, arguments)) = &job.attach {
         let scratch = tempfile::tempdir()?;
-        return Session::start(&job, &emitter, &Overrides::default(), scratch.path())?.attach(trace, arguments);
+        return Session::start(job, emitter, &Overrides::default(), scratch.path())?.attach(trace, arguments);
     }
     let (file, line) = (job.file.clone(), job.line);
     emitter.send(Event::Started(Started { version: protocol::VERSION, test: job.path.clone(), file, line }));
     let invalid =
         |error: io::Error| Ended::new(Verdict::Error { kind: ErrorKind::Invalid, message: error.to_string() }, "");
     let (Ended { verdict, details, summary }, Progress { executions, steps, .. }) =
-        serve(&job, &emitter).unwrap_or_else(|error| (invalid(error), Progress::default()));
+        serve(job, emitter).unwrap_or_else(|error| (invalid(error), Progress::default()));
     let (code, elapsed_ms) = (u8::from(!verdict.is_success()), started.elapsed().as_millis() as u64);
     emitter.send(Event::Finished(Finished {
         verdict,
@@ -62,7 +63,7 @@ pub(crate) fn run(job: &str) -> io::Result<ExitCode> {
     Ok(code.into())
 }
 
-fn serve(job: &Job, emitter: &Emitter) -> io::Result<(Ended, Progress)> {
+fn serve(job: &'static Job, emitter: &'static Emitter) -> io::Result<(Ended, Progress)> {
     let request = PathBuf::from(env::var_os(REQUEST_ENV).unwrap_or_default());
     let Request { command, overrides, version: _ } = Request::load(&request).map_err(io::Error::other)?;
     let mut session = Session::start(job, emitter, &overrides, &request.with_file_name(""))?;

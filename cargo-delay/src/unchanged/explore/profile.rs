@@ -1,7 +1,7 @@
 //! Asks for the optimisation of the crates in which a test spends its time (`build/optimise.rs`).
 
 use super::session::Session;
-use crate::unchanged::code_map::crate_of;
+use delay_binaries::code_map::crate_of;
 use delay_driver::{execution::Execution, random_incidents};
 use delay_sim::wire::{Addresses, Fact};
 use std::{
@@ -17,7 +17,7 @@ const SHARE_DIVISOR: usize = 10;
 /// its time half that of the server.
 const OUTSIDE_WORK_PER_SAMPLE: u64 = 16_000;
 
-impl Session<'_> {
+impl Session {
     /// Lists the hot crates of the default execution, `first`, that are not optimised yet. Returns whether there are any.
     pub(super) fn requests_optimisation(&self, first: &Execution) -> io::Result<bool> {
         // A number of schedules has no time limit that the test could miss.

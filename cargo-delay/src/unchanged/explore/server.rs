@@ -2,12 +2,12 @@
 
 use super::{
     checkout::Checkout,
-    connection::{self, Process},
-    constants::Constants,
+    connection,
+    connection::Process,
     fast_build::{Comparison, FastBuild},
     gateway::Gateway,
+    lazy_names::LazyNames,
     lookahead::Lookahead,
-    names::LazyNames,
     sharing,
     symptom::symptom,
 };
@@ -15,6 +15,7 @@ use crate::{
     run::{family::Family, outcome::is_sigkill},
     suite::job::{JOB_ENV, Job},
 };
+use delay_binaries::constants::Constants;
 use delay_driver::{
     driver::Runner,
     execution::{Execution, Failure, out_of_memory},
@@ -46,7 +47,7 @@ const PROGRESS_EVERY_MS: u64 = 200;
 const SLOWDOWN_MAX: u32 = 10;
 
 /// The test binary, stopped before its `main`.
-pub(super) struct Server<'a> {
+pub(super) struct Server {
     ordinary: Process,
     /// `None` if there is no fast build, or once that build has differed from the ordinary one.
     fast: Option<FastBuild>,
@@ -62,11 +63,11 @@ pub(super) struct Server<'a> {
     scratch: PathBuf,
     /// `None` once it is known that executions could disturb each other.
     lookahead: Option<Lookahead>,
-    job: &'a Job,
+    job: &'static Job,
     pub(super) names: LazyNames,
-    pub(super) gateway: Gateway<'a>,
-    emitter: &'a Emitter,
-    constants: Constants<'a>,
+    pub(super) gateway: Gateway<'static>,
+    emitter: &'static Emitter,
+    constants: Constants<'static>,
     started: Instant,
     pub(super) progress: Progress,
     /// The file of the request, which the command removes to ask for an early end.
@@ -120,8 +121,8 @@ fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>) -> Command {
     command
 }
 
-impl<'a> Server<'a> {
-    pub(super) fn start(job: &'a Job, emitter: &'a Emitter, scratch: &Path) -> io::Result<Self> {
+impl Server {
+    pub(super) fn start(job: &'static Job, emitter: &'static Emitter, scratch: &Path) -> io::Result<Self> {
         let temporary = connection::temporary_directory(scratch)?;
         let gateway = Gateway::new(job, temporary.path().with_extension("access"))?;
         let fast = FastBuild::find(&job.binary);
@@ -226,7 +227,7 @@ impl<'a> Server<'a> {
     }
 }
 
-impl Runner for Server<'_> {
+impl Runner for Server {
     fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         let mut execution = self.execute(schedule, limits)?;
         while self.gateway.grant(&execution)? {

@@ -1,12 +1,8 @@
 //! What all requests for one unchanged test need: its driver, the names in its binary, and the way back to the runner.
 
-use super::{
-    budget,
-    names::{LazyNames, Names},
-    server::Server,
-    story::Story,
-};
+use super::{budget, lazy_names::LazyNames, server::Server, story::Story};
 use crate::suite::job::Job;
+use delay_binaries::names::Names;
 use delay_driver::{
     accepted::Accepted,
     driver::{Driver, Runner as _},
@@ -46,18 +42,23 @@ pub(super) struct Reported {
     pub(super) passed_pins: Vec<Pin>,
 }
 
-pub(super) struct Session<'a> {
-    pub(super) job: &'a Job,
-    pub(super) emitter: &'a Emitter,
-    pub(super) driver: Driver<Server<'a>>,
+pub(super) struct Session {
+    pub(super) job: &'static Job,
+    pub(super) emitter: &'static Emitter,
+    pub(super) driver: Driver<Server>,
     /// When the runner is to end this process and the test's, and what an `OPEN` result means.
     pub(super) terms: Terms,
     pub(super) reported: Reported,
     pub(super) names: LazyNames,
 }
 
-impl<'a> Session<'a> {
-    pub(super) fn start(job: &'a Job, emitter: &'a Emitter, flags: &Overrides, scratch: &Path) -> io::Result<Self> {
+impl Session {
+    pub(super) fn start(
+        job: &'static Job,
+        emitter: &'static Emitter,
+        flags: &Overrides,
+        scratch: &Path,
+    ) -> io::Result<Self> {
         let (budget, terms) = budget::resolve(flags, job).map_err(io::Error::other)?;
         let mut driver = Driver::new(Server::start(job, emitter, scratch)?, budget);
         driver.conditions.add(&job.conditions);

@@ -1,7 +1,8 @@
 //! Finds the statement at which an execution has failed, for the name of its finding.
 
-use super::{names::Names, story::memory::accessing_functions};
+use super::story::memory::accessing_functions;
 use crate::suite::job::Job;
+use delay_binaries::names::Names;
 use delay_driver::execution::{Execution, Failure};
 use delay_formats::symptom::{of_message, of_statement};
 use delay_sim::wire::{Code, Event, Kind, MAIN};

@@ -32,7 +32,7 @@ fn saved(Taken { step, deviation, text, .. }: &Taken) -> trace::Deviation {
     trace::Deviation { step: step - 1, delays: deviation.alternative, process, nth: deviation.nth }
 }
 
-impl Session<'_> {
+impl Session {
     #[expect(clippy::default_trait_access, reason = "settings of the engine, whose types the command does not know")]
     fn trace(&self, schedule: &Schedule, story: &Story<'_>) -> Trace {
         let deviations: Vec<_> = story.execution.taken.iter().map(saved).collect();

@@ -48,7 +48,7 @@ fn is_stuck(execution: &Execution) -> bool {
     matches!(execution.failure(), Some(Failure::Deadlock | Failure::Endless))
 }
 
-impl Session<'_> {
+impl Session {
     /// A body that is stuck shows that in far fewer steps than a first schedule may take, and so within the time.
     fn stuck_sooner(&mut self, default: &Schedule, first: &Execution) -> io::Result<Option<Rc<Execution>>> {
         if !first.has(Fact::Idles) || first.failure().is_some_and(|failure| failure != Failure::Endless) {

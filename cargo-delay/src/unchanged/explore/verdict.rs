@@ -40,7 +40,7 @@ fn start_date() -> u64 {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_secs().next_multiple_of(3_600)
 }
 
-impl Session<'_> {
+impl Session {
     /// Runs the default schedule, the test's pins, and then the searches.
     pub(super) fn test(&mut self) -> io::Result<Ended> {
         // The second pass begins anew, so it would get no further than the first.

@@ -7,7 +7,6 @@ mod interrupts;
 mod list;
 #[cfg(delay_portable)]
 mod other_platforms;
-mod readme;
 mod reworded;
 mod screen_width;
 mod shards;

@@ -28,6 +28,11 @@ fn one_strict_step_guards_both_kinds_of_test() {
     assert_eq!((results.matches("PASS [").count(), green.matches("Summary").count()), (4, 1), "{green}");
     assert_eq!(project.read("junit.xml").matches("<testcase ").count(), 4);
 
+    // A kind of test that is not selected gets no build. Cargo ends each build with this word.
+    let builds =
+        |filter| project.delay(&["list", "--all-tests", filter]).ends_with(0).stderr.matches("Finished").count();
+    assert_eq!(["protocol::", "service::"].map(builds), [1, 2]);
+
     // From here on, filters leave out the tests that a step does not concern, to save time.
     step("stale", "protocol nothing").ends_with(100).says(&["FAIL", "the replica is stale", "1 passed, 1 failed"]);
     step("jobs", "jobs").ends_with(100).says(&["FAIL", "a job is lost", "1 failed"]);

@@ -14,7 +14,7 @@ mod sizes;
 
 use super::searches::{check_serial_order, settings_for};
 use crate::{
-    driver::{Driver, Runner},
+    driver::Driver,
     minimise::confirm,
     mismatch::{Severity, operation_of},
     survey::{Stop, Survey},
@@ -36,8 +36,8 @@ const DEFAULT_SCHEDULES: u64 = 10_000;
 const STATE_CALLS_MAX: usize = 3;
 const RANDOM_CALLS_BEFORE_MAX: usize = 5;
 
-struct Generator<'a, R> {
-    racer: Racer<'a, R>,
+struct Generator<'a> {
+    racer: Racer<'a>,
     sizes: Sizes,
     /// The calls that may race from small states.
     racing: Vec<usize>,
@@ -53,7 +53,7 @@ struct Generator<'a, R> {
     triples: usize,
 }
 
-impl<R: Runner> Generator<'_, R> {
+impl Generator<'_> {
     fn scenario(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Scenario {
         self.observed_by(&self.observers, self.racer.scenario(before, callers))
     }
@@ -210,12 +210,7 @@ impl<R: Runner> Generator<'_, R> {
 }
 
 /// Searches a list, in one of so many `parts` of the time that is left.
-fn find_failures<R: Runner>(
-    driver: &mut Driver<R>,
-    survey: &mut Survey,
-    calls: &[Callable],
-    parts: u32,
-) -> Result<Vec<Found>, Stop> {
+fn find_failures(driver: &mut Driver, survey: &mut Survey, calls: &[Callable], parts: u32) -> Result<Vec<Found>, Stop> {
     let series = ranges::series(calls);
     let small = ranges::calls_at(&series, &[0, 1]);
     let racing = with_role(calls, &small, |role| role != Role::Observation);
@@ -251,12 +246,7 @@ fn find_failures<R: Runner>(
 }
 
 /// Stops at the most severe failure of a list that has not been reported. Only the first call for a list searches.
-pub(super) fn explore<R: Runner>(
-    driver: &mut Driver<R>,
-    survey: &mut Survey,
-    calls: &[Callable],
-    parts: u32,
-) -> Result<(), Stop> {
+pub(super) fn explore(driver: &mut Driver, survey: &mut Survey, calls: &[Callable], parts: u32) -> Result<(), Stop> {
     let race = calls[0].race;
     if !survey.races.unreported.contains_key(&race) {
         let mut found = find_failures(driver, survey, calls, parts)?;

@@ -3,7 +3,7 @@
 use super::{ranges::Series, shrinking::smaller};
 use crate::{
     budget::Budget,
-    driver::{Driver, Runner},
+    driver::Driver,
     execution::Execution,
     mismatch::{Severity, operation_of},
     races::searches::{BOUNDED_SCHEDULES_MAX, default_schedule, settings_for},
@@ -48,8 +48,8 @@ pub(super) struct Found {
     pub(super) after: u64,
 }
 
-pub(super) struct Racer<'a, R> {
-    pub(super) driver: &'a mut Driver<R>,
+pub(super) struct Racer<'a> {
+    pub(super) driver: &'a mut Driver,
     pub(super) survey: &'a mut Survey,
     pub(super) calls: &'a [Callable],
     pub(super) series: Vec<Series>,
@@ -59,7 +59,7 @@ pub(super) struct Racer<'a, R> {
     pub(super) has_cut_a_pair: bool,
 }
 
-impl<R: Runner> Racer<'_, R> {
+impl Racer<'_> {
     /// A scenario without observations.
     pub(super) fn scenario(&self, before: Vec<usize>, callers: Vec<Vec<usize>>) -> Scenario {
         Scenario { race: self.calls[0].race, before, callers, ..Scenario::default() }
@@ -171,7 +171,7 @@ impl<R: Runner> Racer<'_, R> {
     }
 
     /// Draws numbers below a limit, which differ for each scenario.
-    pub(super) fn draws(&self) -> impl FnMut(usize) -> usize + use<R> {
+    pub(super) fn draws(&self) -> impl FnMut(usize) -> usize + use<> {
         let seed = mix(self.driver.budget.seed, self.scenarios);
         let mut draws = (0..).map(move |nth| mix(seed, nth));
         move |limit| draws.next().unwrap_or_default() as usize % limit.max(1)

@@ -9,7 +9,6 @@ use super::{
     ranges::{Series, calls_at, nearest, observers},
 };
 use crate::{
-    driver::Runner,
     execution::Execution,
     races::searches::{default_schedule, settings_for},
     survey::Stop,
@@ -83,7 +82,7 @@ fn count_new_stacks(paths: Vec<Vec<u32>>) -> Vec<usize> {
 }
 
 /// The sizes at which a call of `series` takes a new path, after the calls of `fill`.
-fn find_sizes(racer: &mut Racer<'_, impl Runner>, fill: &[usize], series: &Series) -> io::Result<Vec<Size>> {
+fn find_sizes(racer: &mut Racer<'_>, fill: &[usize], series: &Series) -> io::Result<Vec<Size>> {
     let mut scenario = racer.scenario(fill.to_vec(), vec![series.clone()]);
     scenario.serial = Some((scenario.racing_slots().collect(), Tempo::Settled));
     let execution = racer.driver.narrate(&default_schedule(racer.driver, &settings_for(racer.survey, scenario)))?;
@@ -95,7 +94,7 @@ fn find_sizes(racer: &mut Racer<'_, impl Runner>, fill: &[usize], series: &Serie
 
 /// The first series whose result shows that the call `filling` has happened. One without a large range has to take the entry
 /// out, as `pop` does, or repeating it would show nothing more.
-fn find_reader(racer: &mut Racer<'_, impl Runner>, filling: usize) -> io::Result<Option<Series>> {
+fn find_reader(racer: &mut Racer<'_>, filling: usize) -> io::Result<Option<Series>> {
     let mut candidates = racer.series.clone();
     candidates.retain(|it| !racer.calls[it[0]].role.is_blocking());
     candidates.sort_by_key(|it| (it.len() == 1, it[0] == filling));
@@ -113,13 +112,13 @@ fn find_reader(racer: &mut Racer<'_, impl Runner>, filling: usize) -> io::Result
     Ok(None)
 }
 
-fn racing_series(racer: &Racer<'_, impl Runner>) -> Vec<Series> {
+fn racing_series(racer: &Racer<'_>) -> Vec<Series> {
     racer.series.iter().filter(|it| racer.calls[it[0]].role != Role::Observation).cloned().collect()
 }
 
 impl Sizes {
     /// Finds the sizes at which the value grows, the most unusual first.
-    fn find_growth(&mut self, racer: &mut Racer<'_, impl Runner>) -> io::Result<()> {
+    fn find_growth(&mut self, racer: &mut Racer<'_>) -> io::Result<()> {
         let mut filling = None;
         for series in racing_series(racer).into_iter().filter(|it| it.len() > 1) {
             let sizes = find_sizes(racer, &[], &series)?;
@@ -146,7 +145,7 @@ impl Sizes {
     }
 
     /// Queues the pairs of the sizes with these `indices`. The rivals have the next argument, the previous one and the first one.
-    fn queue_pairs(&mut self, racer: &Racer<'_, impl Runner>, indices: std::ops::Range<usize>) {
+    fn queue_pairs(&mut self, racer: &Racer<'_>, indices: std::ops::Range<usize>) {
         let (all, mut pairs) = (racing_series(racer), Vec::new());
         for index in indices.filter(|index| self.known[*index].new_stacks > 0) {
             let Size { fill, series, position, .. } = &self.known[index];
@@ -163,7 +162,7 @@ impl Sizes {
     }
 
     /// The race of the `callers` at a `size`. Its observer reads every entry, because a resize can lose any of them.
-    fn scenario_at(&self, racer: &Racer<'_, impl Runner>, size: &Size, callers: Vec<Vec<usize>>) -> Scenario {
+    fn scenario_at(&self, racer: &Racer<'_>, size: &Size, callers: Vec<Vec<usize>>) -> Scenario {
         let positions: Vec<usize> =
             callers.iter().flatten().map(|it| racer.calls[*it].caller.saturating_sub(1)).collect();
         let entries = if size.fill.is_empty() { 0..size.position + 2 } else { size.position..size.fill.len() };
@@ -176,7 +175,7 @@ impl Sizes {
     }
 
     /// Races the call of a size against a `rival`, with each of them first. Samples follow if there are too many single delays.
-    fn race_pair(&mut self, racer: &mut Racer<'_, impl Runner>, (index, rival): (usize, usize)) -> Result<(), Stop> {
+    fn race_pair(&mut self, racer: &mut Racer<'_>, (index, rival): (usize, usize)) -> Result<(), Stop> {
         let size = self.known[index].clone();
         let call = size.series[size.position];
         let mut scenarios = [[call, rival], [rival, call]]
@@ -201,7 +200,7 @@ impl Sizes {
     }
 
     /// Returns whether the baseline's sizes have had all their pairs.
-    pub(super) fn race_baseline_sizes(&mut self, racer: &mut Racer<'_, impl Runner>) -> Result<bool, Stop> {
+    pub(super) fn race_baseline_sizes(&mut self, racer: &mut Racer<'_>) -> Result<bool, Stop> {
         let began = racer.driver.runner.elapsed();
         self.find_growth(racer)?;
         let (all, first) = (self.known.len(), self.known.len().min(BASELINE_SIZES_MAX));
@@ -223,7 +222,7 @@ impl Sizes {
     }
 
     /// Races two or three random calls at or near a known size, or at any smaller one.
-    fn race_at_random_size(&mut self, racer: &mut Racer<'_, impl Runner>) -> Result<(), Stop> {
+    fn race_at_random_size(&mut self, racer: &mut Racer<'_>) -> Result<(), Stop> {
         let (mut below, all) = (racer.draws(), racing_series(racer));
         let mut size = self.known[below(self.known.len()).min(below(self.known.len()))].clone();
         let at = size.position;
@@ -238,7 +237,7 @@ impl Sizes {
     }
 
     /// Takes one turn beyond the baseline. Returns false if the list has no sizes.
-    pub(super) fn race_at_further_size(&mut self, racer: &mut Racer<'_, impl Runner>) -> Result<bool, Stop> {
+    pub(super) fn race_at_further_size(&mut self, racer: &mut Racer<'_>) -> Result<bool, Stop> {
         self.turns += 1;
         if self.known.is_empty() {
             return Ok(false);

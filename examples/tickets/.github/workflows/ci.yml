@@ -12,12 +12,12 @@ jobs:
     env:
       DATABASE_URL: postgres://tickets:tickets@localhost:5432/tickets
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       # The runner's image has PostgreSQL. Schedules run faster against it than against a container.
       - run: sudo systemctl start postgresql
       - run: sudo -u postgres psql -c "CREATE ROLE tickets LOGIN CREATEDB PASSWORD 'tickets'" -c "CREATE DATABASE tickets OWNER tickets"
       - run: cargo test --locked
       # Replace OWNER/delay with the repository that you take delay from.
-      - uses: OWNER/delay@v0.5.0
+      - uses: OWNER/delay@v0.6.0
         with:
           args: --locked --budget 5m --strict

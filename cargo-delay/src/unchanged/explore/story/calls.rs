@@ -1,8 +1,8 @@
 //! Reads a stack as a call in the user's code: which lines have led to it, and what it calls.
 
-use crate::unchanged::{
+use delay_binaries::{
     code_map::{crate_of, dropped_by, is_primitive, short_name},
-    explore::names::{Frame, Names},
+    names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
 use delay_sim::wire::{Code, Event, Kind, Site, mix};

@@ -4,9 +4,9 @@
 //! Its file is often wrong, so the source line comes from the frame that has last polled that future.
 
 use super::calls::Call;
-use crate::unchanged::{
+use delay_binaries::{
     code_map::{dropped_by, short_name},
-    explore::names::{Frame, Names},
+    names::{Frame, Names},
 };
 use std::{collections::HashMap, rc::Rc};
 

@@ -8,7 +8,7 @@ use super::{
     lines::{Line, Weight},
     requests::is_request,
 };
-use crate::unchanged::{code_map::short_name, explore::names::Names};
+use delay_binaries::{code_map::short_name, names::Names};
 use delay_driver::execution::Execution;
 use delay_sim::{
     scenario::CALLER,

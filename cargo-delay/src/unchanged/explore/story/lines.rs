@@ -9,9 +9,9 @@ use super::{
     open_calls::{OpenCalls, Position},
     places::Within,
 };
-use crate::unchanged::{
+use delay_binaries::{
     code_map::short_name,
-    explore::names::{Frame, Names},
+    names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
 use delay_formats::{

@@ -1,7 +1,7 @@
 //! Says what the checks for unsafe code have found: a data race, a use of freed memory, a fatal signal or a stale read.
 
 use super::{Story, lines::Line, page::Part};
-use crate::unchanged::{code_map::short_name, explore::names::Names};
+use delay_binaries::{code_map::short_name, names::Names};
 use delay_driver::execution::Failure;
 use delay_sim::wire::{Effect, Event, Kind};
 

@@ -21,8 +21,8 @@ mod violation;
 mod waits;
 pub(super) mod why;
 
-use super::names::Names;
 use calls::Calls;
+use delay_binaries::names::Names;
 use delay_driver::execution::{Execution, Failure};
 use delay_formats::{numbers::count, wording::shown};
 use delay_sim::wire::{Effect, Event, Fact, Kind, MAIN, Taken};

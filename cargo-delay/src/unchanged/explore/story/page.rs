@@ -1,7 +1,7 @@
 //! The one rule that limits a report: each row has a rank, and the rows with the highest ranks are left out until the rest fits.
 
 use super::places::functions;
-use crate::unchanged::explore::names::Frame;
+use delay_binaries::names::Frame;
 use delay_formats::{
     numbers::count,
     report::{Report, Row},

@@ -1,9 +1,9 @@
 //! Says where a call is: in the user's code, and in the crate that the user's code calls. Only `-v` shows the crates below that one.
 
 use super::calls::Call;
-use crate::unchanged::{
+use delay_binaries::{
     code_map::short_name,
-    explore::names::{Frame, Names},
+    names::{Frame, Names},
 };
 use delay_sim::wire::{Event, Kind, SOCKETS};
 use std::rc::Rc;

@@ -1,7 +1,7 @@
 //! Says how an execution has failed. A trace holds these lines.
 
 use super::{Story, outcome, page::Part};
-use crate::unchanged::code_map;
+use delay_binaries::code_map;
 use delay_driver::execution::{Execution, Failure, Outcome};
 use delay_sim::wire::{Event, Fact, Kind};
 

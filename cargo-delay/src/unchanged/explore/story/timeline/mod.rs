@@ -12,7 +12,7 @@ use super::{
     page::Page,
     places::{Within, first_line},
 };
-use crate::unchanged::explore::names::Frame;
+use delay_binaries::names::Frame;
 use delay_formats::{
     event::{Event, FAULTS, Mark, Verb},
     numbers::count,

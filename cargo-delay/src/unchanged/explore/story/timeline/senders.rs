@@ -2,7 +2,7 @@
 //!
 //! Most programs send everything through a few helper functions, so the innermost line is the same for all messages and says nothing.
 
-use crate::unchanged::explore::names::Frame;
+use delay_binaries::names::Frame;
 use std::{
     collections::{HashMap, HashSet},
     rc::Rc,

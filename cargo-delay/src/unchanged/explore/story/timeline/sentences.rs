@@ -5,7 +5,7 @@ use super::{
     payload::Payload,
     rows::{Row, continues, is_sync_of},
 };
-use crate::unchanged::{code_map::short_name, explore::names::Frame};
+use delay_binaries::{code_map::short_name, names::Frame};
 use delay_driver::execution::Execution;
 use delay_sim::wire::{Act, Activity, Disruption, Effect, Fate, Injection, Site};
 use std::{

@@ -1,43 +1,39 @@
 //! Turns addresses of the test binary into source lines and functions.
 
-use crate::{suite::job::Job, unchanged::code_map};
+use crate::code_map;
 use delay_formats::site::is_std_file;
 use delay_sim::wire::{CODE_BYTES, Code, Site};
-use std::{
-    cell::{OnceCell, RefCell},
-    collections::HashMap,
-    fs, io,
-    rc::Rc,
-};
+use std::{cell::RefCell, collections::HashMap, fs, io, path::Path, rc::Rc};
 
 /// A return address, and what the binary says about it.
-pub(super) struct Frame {
-    pub(super) address: u32,
-    pub(super) code: Code,
+#[derive(Debug)]
+pub struct Frame {
+    pub address: u32,
+    pub code: Code,
     /// The full name of its function.
-    pub(super) symbol: String,
+    pub symbol: String,
     /// `file:line`, unless that is in std or tokio.
-    pub(super) line: Option<String>,
+    pub line: Option<String>,
     /// The line of another package's function that is inlined there.
-    pub(super) inlined_line: Option<String>,
+    pub inlined_line: Option<String>,
     /// The line and the column, in any file.
-    pub(super) position: (u32, u32),
+    pub position: (u32, u32),
 }
 
 impl Frame {
     /// Whether the path of its function, or of the type that has the function, begins with `start`.
-    pub(super) fn is_in(&self, start: &str) -> bool {
+    pub fn is_in(&self, start: &str) -> bool {
         self.symbol.trim_start_matches(['<', '&']).starts_with(start)
     }
 
     /// A frame for the line of another package that is inlined here.
-    pub(super) fn inlined(&self) -> Option<Self> {
+    pub fn inlined(&self) -> Option<Self> {
         let line = Some(self.inlined_line.clone()?);
         Some(Self { code: Code::Crate, symbol: String::new(), line, inlined_line: None, ..*self })
     }
 
     /// The directory of the package that has its line.
-    pub(super) fn package(&self) -> Option<&str> {
+    pub fn package(&self) -> Option<&str> {
         self.line.as_deref().map(package_of)
     }
 }
@@ -46,23 +42,13 @@ fn package_of(line: &str) -> &str {
     line.rsplit_once("/src/").map_or("", |(package, _)| package)
 }
 
-/// The names in the test binary, once they have been needed. Clones share them.
-#[derive(Default, Clone)]
-pub(super) struct LazyNames(Rc<OnceCell<Rc<Names>>>);
-
-impl LazyNames {
-    pub(super) fn get(&self, job: &Job) -> io::Result<Rc<Names>> {
-        let names = self.0.get().cloned().map_or_else(|| Names::of(job).map(Rc::new), Ok)?;
-        Ok(Rc::clone(self.0.get_or_init(|| names)))
-    }
-}
-
 /// Source lines and functions by address.
-pub(super) struct Names {
+#[expect(missing_debug_implementations, reason = "the loader does not implement `Debug`")]
+pub struct Names {
     loader: addr2line::Loader,
-    pub(super) root: String,
+    pub root: String,
     /// Reports also show the lines in the dependencies of dependencies.
-    pub(super) is_verbose: bool,
+    pub is_verbose: bool,
     /// The [`Code`] of each part of the binary.
     map: Vec<u8>,
     frames: RefCell<HashMap<u32, Rc<Frame>>>,
@@ -71,13 +57,14 @@ pub(super) struct Names {
 }
 
 impl Names {
-    pub(super) fn of(job: &Job) -> io::Result<Self> {
-        let loader = addr2line::Loader::new(&job.binary).map_err(|error| io::Error::other(error.to_string()))?;
+    /// Reads a `binary` and the file with its code `map`. Paths are shown relative to the workspace's `root`.
+    pub fn read(binary: &Path, map: &Path, root: &str, is_verbose: bool) -> io::Result<Self> {
+        let loader = addr2line::Loader::new(binary).map_err(|error| io::Error::other(error.to_string()))?;
         let (frames, paths) = Default::default();
-        Ok(Self { loader, root: job.root.clone(), is_verbose: job.is_verbose, map: fs::read(&job.map)?, frames, paths })
+        Ok(Self { loader, root: root.to_owned(), is_verbose, map: fs::read(map)?, frames, paths })
     }
 
-    pub(super) fn frame(&self, address: u32) -> Rc<Frame> {
+    pub fn frame(&self, address: u32) -> Rc<Frame> {
         let read = || {
             let code = self.map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::of(*code));
             let symbol = self.symbol(address);
@@ -92,7 +79,7 @@ impl Names {
     }
 
     /// The full name of the function at `address`.
-    pub(super) fn symbol(&self, address: u32) -> String {
+    pub fn symbol(&self, address: u32) -> String {
         code_map::demangle(self.loader.find_symbol(address.into()).unwrap_or_default())
     }
 
@@ -102,7 +89,7 @@ impl Names {
     }
 
     /// Whether `frame` is at the beginning of the line with which its function begins.
-    pub(super) fn is_at_start(&self, frame: &Frame) -> bool {
+    pub fn is_at_start(&self, frame: &Frame) -> bool {
         let start = self.loader.find_symbol_info(frame.address.into()).map(|symbol| self.position(symbol.address()).0);
         start == Some(frame.position.0) && frame.position.1 <= 1
     }
@@ -133,7 +120,7 @@ impl Names {
     }
 
     /// The source code at a `file:line` of a frame, if that file can be read.
-    pub(super) fn source(&self, line: &str) -> Option<String> {
+    pub fn source(&self, line: &str) -> Option<String> {
         let (file, number) = line.rsplit_once(':')?;
         let text = fs::read_to_string(self.paths.borrow().get(file)?).ok()?;
         Some(text.lines().nth(number.parse::<usize>().ok()?.checked_sub(1)?)?.trim().to_owned())
@@ -149,14 +136,14 @@ impl Names {
         Some(format!("{short}:{line}"))
     }
 
-    pub(super) fn place(&self, site: Site) -> String {
+    pub fn place(&self, site: Site) -> String {
         match [site.caller, site.own].map(|address| self.line(address).map(|(line, _)| line)) {
             [Some(caller), Some(own)] if caller != own => format!("{caller}, from {own}"),
             [caller, own] => caller.or(own).unwrap_or_default(),
         }
     }
 
-    pub(super) fn operation(&self, site: Site) -> String {
+    pub fn operation(&self, site: Site) -> String {
         let symbol = self.loader.find_symbol(site.callee.into()).filter(|_| site.callee != 0).map(str::to_owned);
         let name =
             symbol.or_else(|| self.line(site.caller)?.1).map(|name| code_map::short_name(&code_map::demangle(&name)));

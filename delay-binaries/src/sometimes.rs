@@ -12,10 +12,11 @@ use std::io;
 const STATIC: &str = "DELAY_SOMETIMES";
 
 /// The lines of one binary, each with the path of its static.
-pub(super) struct Lines(Vec<(String, Evaluation)>);
+#[derive(Debug)]
+pub struct Lines(Vec<(String, Evaluation)>);
 
 impl Lines {
-    pub(super) fn read(executable: &[u8]) -> io::Result<Self> {
+    pub fn read(executable: &[u8]) -> io::Result<Self> {
         let file = object::File::parse(executable).map_err(io::Error::other)?;
         let line = |symbol: object::Symbol<'_, '_>| {
             let path = demangle(symbol.name().ok().filter(|name| name.contains(STATIC))?);
@@ -27,7 +28,7 @@ impl Lines {
     }
 
     /// The conditions that are written in the `function` with this path, before any execution.
-    pub(super) fn written_in(&self, function: &str) -> Conditions {
+    pub fn written_in(&self, function: &str) -> Conditions {
         let mut conditions = Conditions::default();
         for (_, line) in self.0.iter().filter(|(path, _)| is_written_in(path, function)) {
             conditions.note(&line.name, &line.place, ConditionStatus::NeverReached);

@@ -3,7 +3,8 @@
 use object::{Object as _, ObjectSection as _, ReadCache};
 use std::{cell::OnceCell, collections::HashSet, fs::File, path::Path};
 
-pub(super) struct Constants<'a> {
+#[derive(Debug)]
+pub struct Constants<'a> {
     binary: &'a Path,
     /// Its read-only data, if that can be read.
     text: OnceCell<Option<String>>,
@@ -19,11 +20,11 @@ fn read_only_data(binary: &Path) -> Option<String> {
 }
 
 impl<'a> Constants<'a> {
-    pub(super) fn of(binary: &'a Path) -> Self {
+    pub fn of(binary: &'a Path) -> Self {
         Self { binary, text: OnceCell::new(), found: HashSet::new() }
     }
 
-    pub(super) fn contain(&mut self, word: &str) -> bool {
+    pub fn contain(&mut self, word: &str) -> bool {
         let text = self.text.get_or_init(|| read_only_data(self.binary));
         self.found.contains(word)
             || text.as_ref().is_none_or(|text| text.contains(word)) && self.found.insert(word.to_owned())

@@ -1,11 +1,14 @@
 //! Looks at source files for `unsafe` code, and for atomic operations in assembly, which no hook can see.
 
-use super::{build::memory::PORTABLE_UNDER_MIRI, code_map};
+use crate::code_map;
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
+
+/// These packages fence in assembly, except under Miri. They are compiled with `--cfg=miri`, so that the hooks see their fences.
+pub const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-listener"];
 
 /// Parts of the instructions of x86 and ARM that are atomic operations or fences.
 const ATOMIC_INSTRUCTIONS: [&str; 7] = ["\"lock ", "mfence", "cmpxchg", "\"dmb ", "\"ldax", "\"ldxp", "\"casp"];
@@ -17,7 +20,7 @@ fn mentions(source: &str, parts: &[&str]) -> bool {
 }
 
 /// Whether a source `file` has `unsafe` code.
-pub(super) fn is_in(file: &Path) -> bool {
+pub(crate) fn is_in(file: &Path) -> bool {
     fs::read_to_string(file).is_ok_and(|source| mentions(&source, &["unsafe {", "unsafe impl", "unsafe fn"]))
 }
 
@@ -26,7 +29,7 @@ fn has_atomic_assembly(source: &str) -> bool {
 }
 
 /// Returns a message that names the first of the `files` with atomic operations in assembly. Paths are shown relative to `root`.
-pub(super) fn find_assembly(files: &BTreeSet<PathBuf>, root: &str) -> Option<String> {
+pub(crate) fn find_assembly(files: &BTreeSet<PathBuf>, root: &str) -> Option<String> {
     let suspects =
         files.iter().filter(|file| fs::read_to_string(file).is_ok_and(|source| has_atomic_assembly(&source)));
     let is_portable = |file: &String| PORTABLE_UNDER_MIRI.iter().any(|package| file.starts_with(package));

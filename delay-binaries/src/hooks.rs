@@ -2,24 +2,24 @@
 //!
 //! That libc's calls arrive shows only in an execution, and each one says so.
 
-use super::rustc::LIBRARY;
-use crate::unchanged::code_map::{self, Function};
-use object::{Object as _, ObjectSection as _};
+use crate::{
+    code_map::{self, Function},
+    files::section,
+};
 
 /// The ends of the names of std's atomic operations.
 const OPERATIONS: [&str; 5] = ["load", "store", "swap", "compare_exchange", "fetch_add"];
 
-/// The error says what is missing, and what can cause that.
-pub(crate) fn hooks(executable: &[u8], functions: &[Function]) -> Result<(), String> {
-    let file = object::File::parse(executable).map_err(|error| error.to_string())?;
-    let names = file.section_by_name(".dynstr").and_then(|section| section.data().ok()).unwrap_or_default();
+/// Checks an executable that should be linked with the simulator's `library`. The error says what is missing, and what can cause that.
+pub fn check(executable: &[u8], functions: &[Function], library: &str) -> Result<(), String> {
+    let names = section(executable, &[".dynstr"]).unwrap_or_default();
     let mut imports = names.split(|byte| *byte == 0);
     let is_atomic = |Function { name, .. }: &Function| {
         let operation = code_map::short_name(name);
         name.trim_start_matches('<').starts_with("core::sync::atomic::")
             && OPERATIONS.iter().any(|end| operation.ends_with(end))
     };
-    let flaw = if !imports.clone().any(|name| name.ends_with(LIBRARY.as_bytes())) {
+    let flaw = if !imports.clone().any(|name| name.ends_with(library.as_bytes())) {
         "it is not linked with the simulator. Is it linked statically, or does a wrapper of rustc or of the linker drop arguments?"
     } else if functions.is_empty() {
         "it has no symbols. Does a linker argument such as `-s` strip them?"

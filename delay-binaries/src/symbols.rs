@@ -7,7 +7,7 @@
 //! The module of the `impl` is in the symbol too, but `rustc_demangle` does not print it.
 
 /// Begins the name of a function that the compiler writes to drop a value. The type follows in angle brackets.
-pub(super) const DROP_GLUE: &str = "core::ptr::drop_in_place";
+pub(crate) const DROP_GLUE: &str = "core::ptr::drop_in_place";
 
 /// Paths in later releases of std, each with its path in Rust 1.95.
 const MOVED: [(&str, &str); 2] = [("core::ptr::drop_glue", DROP_GLUE), ("alloc::rcs::arc::", "alloc::sync::")];
@@ -21,7 +21,7 @@ enum Origin {
     },
 }
 
-pub(super) fn demangle(symbol: &str) -> String {
+pub fn demangle(symbol: &str) -> String {
     let name = format!("{:#}", rustc_demangle::demangle(symbol));
     let name = MOVED.iter().fold(name, |name, (new, old)| name.replace(new, old));
     let name = with_atomic_alias(&name).unwrap_or(name);

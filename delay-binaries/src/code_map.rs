@@ -1,6 +1,6 @@
 //! Tells by their symbols whose code the functions of a binary are. This says where delays may go, and what reports show.
 
-pub(super) use super::symbols::demangle;
+pub use super::symbols::demangle;
 use super::{own_code::OwnCode, symbols::DROP_GLUE};
 use delay_sim::wire::{ATOMIC, CODE_BYTES, Code, HOUSEKEEPING, UNSAFE};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
@@ -40,12 +40,13 @@ const CLASSES: [(Code, &str); 7] = [
     ),
 ];
 
-pub(super) struct Function {
-    pub(super) name: String,
-    pub(super) addresses: Range<u64>,
+#[derive(Debug)]
+pub struct Function {
+    pub name: String,
+    pub addresses: Range<u64>,
 }
 
-pub(super) fn functions(executable: &[u8]) -> io::Result<Vec<Function>> {
+pub fn functions(executable: &[u8]) -> io::Result<Vec<Function>> {
     let file = object::File::parse(executable).map_err(io::Error::other)?;
     let function = |symbol: object::Symbol<'_, '_>| Function {
         name: demangle(symbol.name().unwrap_or_default()),
@@ -55,7 +56,7 @@ pub(super) fn functions(executable: &[u8]) -> io::Result<Vec<Function>> {
 }
 
 /// The two files that the simulator reads: whose code is where, and the names of the functions that a site can be in.
-pub(super) fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
+pub fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
     let (mut map, mut names) = (Vec::new(), BTreeMap::new());
     for Function { name, addresses } in functions {
         let (start, end) = (addresses.start as usize / CODE_BYTES, (addresses.end as usize).div_ceil(CODE_BYTES));
@@ -75,23 +76,23 @@ pub(super) fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
 }
 
 /// What follows the name, if the function is one that the compiler writes to drop a value.
-pub(super) fn dropped_by(name: &str) -> Option<&str> {
+pub fn dropped_by(name: &str) -> Option<&str> {
     name.strip_prefix(DROP_GLUE)
 }
 
 /// The crate of a function. Of a type and a trait, as in `<Vec<u8> as bytes::BufMut>::put`, the one outside std counts.
-pub(super) fn crate_of(function: &str) -> Option<&str> {
+pub fn crate_of(function: &str) -> Option<&str> {
     let mut crates = function.split(['<', '&', ' ', '(']).filter_map(|path| Some(path.split_once("::")?.0));
     crates.find(|krate| !["core", "alloc", "std"].contains(krate) && !krate.contains('>'))
 }
 
 /// Whether the classes give a meaning to a crate of this name, as they do to std's crates and to tokio.
-pub(super) fn is_known_crate(name: &str) -> bool {
+pub fn is_known_crate(name: &str) -> bool {
     CLASSES.iter().flat_map(|(_, starts)| starts.split(' ')).any(|start| start.split("::").next() == Some(name))
 }
 
 /// Whether this is the path of a lock, channel, atomic or socket, or of another part of tokio.
-pub(super) fn is_primitive(path: &str) -> bool {
+pub fn is_primitive(path: &str) -> bool {
     class_of(path) == Some(Code::Primitive)
 }
 
@@ -106,7 +107,7 @@ fn class_of(path: &str) -> Option<Code> {
     STARTS.iter().find(|(_, start)| path.starts_with(start)).map(|(code, _)| *code)
 }
 
-pub(super) fn classify(name: &str, own: &OwnCode) -> Code {
+pub fn classify(name: &str, own: &OwnCode) -> Code {
     if let Some(dropped) = dropped_by(name) {
         let dropped = dropped.trim_start_matches('<');
         // Of tokio's own types only a `Stage` counts: it is a task's future or its output.
@@ -133,7 +134,7 @@ pub(super) fn classify(name: &str, own: &OwnCode) -> Code {
 }
 
 /// `Mutex::lock` for `std::sync::poison::mutex::Mutex<T>::lock`.
-pub(super) fn short_name(name: &str) -> String {
+pub fn short_name(name: &str) -> String {
     // `module::_::<impl Drop for Sleep>::drop`, as macros write it.
     let name = name.split_once("<impl ").and_then(|(_, rest)| rest.split_once(" for ")).map_or(name, |(_, rest)| rest);
     let mut depth = 0_u32;
@@ -156,7 +157,7 @@ pub(super) fn short_name(name: &str) -> String {
 }
 
 /// A source file from the workspace's `root`, or from the directory of its package.
-pub(super) fn short_path(file: &str, root: &str) -> String {
+pub fn short_path(file: &str, root: &str) -> String {
     let of_package = || Some(&file[file[..file.rfind("/src/")?].rfind('/')? + 1..]);
     // The target directory is often within the workspace, and holds the copy of tokio.
     let own =
@@ -167,7 +168,7 @@ pub(super) fn short_path(file: &str, root: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::unchanged::own_code::OwnCrate;
+    use crate::own_code::OwnCrate;
 
     fn own_crate(name: &str) -> OwnCrate {
         OwnCrate { name: name.to_owned(), directory: "/w/tests".into(), is_ambiguous: is_known_crate(name) }

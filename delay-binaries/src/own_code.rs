@@ -7,26 +7,26 @@ use std::{collections::HashSet, path::PathBuf};
 
 /// A crate of the workspace that a test binary may contain.
 #[derive(Debug)]
-pub(super) struct OwnCrate {
-    pub(super) name: String,
+pub struct OwnCrate {
+    pub name: String,
     /// The directory of its root file.
-    pub(super) directory: PathBuf,
+    pub directory: PathBuf,
     /// Another crate in the binary has the same name.
-    pub(super) is_ambiguous: bool,
+    pub is_ambiguous: bool,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct OwnCode {
+pub struct OwnCode {
     crates: HashSet<String>,
     /// The user's functions in crates with ambiguous names.
     functions: HashSet<String>,
     /// Some of the user's functions are in a file that has `unsafe` code.
-    pub(super) has_unsafe: bool,
+    pub has_unsafe: bool,
 }
 
 impl OwnCode {
     /// `functions` are the names and addresses in the binary, and `file_at` finds the source file of an address.
-    pub(super) fn new<'a>(
+    pub fn new<'a>(
         crates: &[OwnCrate],
         functions: impl Iterator<Item = (&'a str, u64)>,
         file_at: impl Fn(u64) -> Option<PathBuf>,
@@ -43,12 +43,12 @@ impl OwnCode {
         }
     }
 
-    pub(super) fn has_crate(&self, name: &str) -> bool {
+    pub fn has_crate(&self, name: &str) -> bool {
         self.crates.contains(name)
     }
 
     /// Whether this is one of the user's functions in a crate with an ambiguous name, or a closure within one.
-    pub(super) fn has_function(&self, name: &str) -> bool {
+    pub fn has_function(&self, name: &str) -> bool {
         self.functions.contains(enclosing_function(name))
     }
 }

@@ -1,0 +1,70 @@
+//! Simple questions about executables, object files and libraries.
+
+use delay_formats::watched::Map;
+use object::{
+    Object as _, ObjectSection as _, ObjectSegment as _, ObjectSymbol as _, SymbolKind, read::archive::ArchiveFile,
+};
+use std::{
+    hash::{DefaultHasher, Hasher as _},
+    io,
+};
+
+/// The functions that `#[global_allocator]` defines.
+const ALLOCATOR: [&str; 4] = ["__rust_alloc", "__rust_alloc_zeroed", "__rust_realloc", "__rust_dealloc"];
+
+/// A hash of the contents of a file.
+pub fn checksum(contents: &[u8]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(contents);
+    hasher.finish()
+}
+
+/// Whether the executable has libtest's harness. With `harness = false` it has none, and `--list` would run the program.
+pub fn has_libtest(executable: &[u8]) -> bool {
+    let is_test_main = |name: &str| name.contains("4test") && name.contains("test_main");
+    object::File::parse(executable).is_ok_and(|file| file.symbols().any(|symbol| symbol.name().is_ok_and(is_test_main)))
+}
+
+/// The contents of the first section that has one of these `names`.
+pub fn section<'a>(executable: &'a [u8], names: &[&str]) -> Option<&'a [u8]> {
+    let file = object::File::parse(executable).ok()?;
+    file.sections().find(|section| section.name().is_ok_and(|name| names.contains(&name)))?.data().ok()
+}
+
+/// The functions for which an object file has a replacement whose name begins with `__wrap_`.
+pub fn wrapped_functions(object: &[u8]) -> io::Result<Vec<&str>> {
+    let file = object::File::parse(object).map_err(io::Error::other)?;
+    Ok(file.symbols().filter_map(|symbol| symbol.name().ok()?.strip_prefix("__wrap_")).collect())
+}
+
+/// The bitcode of each object file in an rlib. Returns `None` if the rlib is damaged.
+pub fn bitcode(rlib: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut modules = Vec::new();
+    for member in ArchiveFile::parse(rlib).ok()?.members() {
+        let member = member.ok()?;
+        if member.name().ends_with(b".o") {
+            modules.extend(section(member.data(rlib).ok()?, &[".llvmbc"]));
+        }
+    }
+    Some(modules)
+}
+
+/// Finds the global allocator and the writable statics of an executable. The result lists no packages.
+pub fn watched_map(executable: &[u8]) -> io::Result<Map> {
+    let binary = object::File::parse(executable).map_err(io::Error::other)?;
+    let mut map = Map::default();
+    let start = binary.segments().map(|segment| segment.address()).min().unwrap_or(0);
+    let writable = [".data", ".bss"].map(|name| binary.section_by_name(name).map(|section| section.index()));
+    for symbol in binary.symbols().filter(|symbol| symbol.size() > 0 && symbol.address() >= start) {
+        let (name, offset) = (symbol.name().unwrap_or_default(), (symbol.address() - start) as usize);
+        let range = offset..offset + symbol.size() as usize;
+        match symbol.kind() {
+            SymbolKind::Text if ALLOCATOR.iter().any(|entry| name.ends_with(entry)) => map.allocator.push(range),
+            SymbolKind::Data if writable.contains(&symbol.section_index()) => {
+                map.statics.push((range, format!("{:#}", rustc_demangle::demangle(name))));
+            }
+            _ => {}
+        }
+    }
+    Ok(map)
+}
