@@ -26,7 +26,7 @@ fn arrows() -> Vec<(Room, BTreeSet<String>)> {
     for line in include_str!("arrows.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         match line.split_once(':') {
             Some((room, uses)) => {
-                rows.push(((place.to_owned(), room.to_owned()), uses.split_whitespace().map(str::to_owned).collect()))
+                rows.push(((place.to_owned(), room.to_owned()), uses.split_whitespace().map(str::to_owned).collect()));
             }
             None => place = line.trim_matches(['[', ']']),
         }
@@ -132,7 +132,7 @@ fn the_architecture_lists_the_rooms_of_the_command_and_the_simulator() {
         .flat_map(|table| table.lines().take_while(|row| !row.is_empty()));
     let listed: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
     let rooms = arrows().into_iter().filter(|((place, _), _)| ["cargo-delay", "delay-sim"].contains(&place.as_str()));
-    assert_eq!(listed, Vec::from_iter(rooms.map(|((_, room), _)| room)));
+    assert_eq!(listed, rooms.map(|((_, room), _)| room).collect::<Vec<_>>());
 }
 
 /// Those of our packages that `cargo tree` lists with these options.

@@ -2,6 +2,7 @@
 
 use crate::{build::cargo_env::Tables, exit::error::Error};
 use cargo_config2::{Config, PathAndArgs};
+use cargo_metadata::camino::Utf8PathBuf;
 use std::{
     env,
     ffi::OsString,
@@ -65,6 +66,12 @@ impl CargoConfig {
     pub(crate) fn variable(&self, name: &str) -> Option<OsString> {
         let configured = self.variables.iter().find(|(key, _)| key == name);
         configured.map(|(_, value)| value.clone()).or_else(|| env::var_os(name))
+    }
+
+    /// The directory that has the compiler's own std.
+    pub(crate) fn host_library_directory(&self) -> Option<Utf8PathBuf> {
+        let printed = Command::new(&self.rustc).arg("--print=target-libdir").output().ok()?.stdout;
+        Some(str::from_utf8(&printed).ok()?.trim_end().into())
     }
 
     /// The runner and its arguments; empty without one.

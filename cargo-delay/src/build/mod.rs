@@ -188,7 +188,10 @@ fn test_binary(
         variables.push((format!("CARGO_BIN_EXE_{}", program.target.name), path));
     }
     variables.extend(products.script_variables.get(&package.id.repr).cloned().unwrap_or_default());
-    variables.push((LIBRARY_PATH.to_owned(), library_path(&path, &products.library_directories)));
+    // The unit tests of a procedural macro link std dynamically.
+    let std_directory = artifact.target.is_proc_macro().then(|| config.host_library_directory()).flatten();
+    let directories: Vec<_> = products.library_directories.iter().cloned().chain(std_directory).collect();
+    variables.push((LIBRARY_PATH.to_owned(), library_path(&path, &directories)));
     let id = binary_id(&package.name, &artifact.target.name, &artifact.target.kind);
     Some(TestBinary { id, path, package: package.name.to_string(), config, directory, variables })
 }

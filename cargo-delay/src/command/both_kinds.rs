@@ -2,7 +2,7 @@
 //!
 //! Each kind needs its own build, but either build lists the tests of both kinds. So one build shows whether the other is needed.
 
-use super::find;
+use super::model_tests::find;
 use crate::{
     build::workspace::{Workspace, can_hold_tests},
     cli::{OutputArgs, cargo::CargoArgs},

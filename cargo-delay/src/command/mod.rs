@@ -8,6 +8,7 @@ pub(crate) mod completions;
 pub(crate) mod help;
 pub(crate) mod list;
 pub(crate) mod merge;
+mod model_tests;
 pub(crate) mod pin;
 pub(crate) mod replay;
 pub(crate) mod roles;
@@ -22,12 +23,12 @@ use crate::{
     },
     cli::{OutputArgs, cargo::CargoArgs},
     exit::{code::Code, error::Error},
-    model,
     report::{Verbosity, style::ERROR},
-    suite::discover::{self, Found, Test},
+    suite::discover::{Found, Test},
     unchanged,
 };
 use delay_formats::protocol::Kind;
+use model_tests::find;
 use std::{ffi::OsString, io::Write as _};
 
 /// Builds what `arguments` select of `workspace` and returns the tests to explore: the delay tests or, without any, the ordinary ones.
@@ -62,14 +63,6 @@ fn find_selected_tests(
     if let Some(packages) = workspace.delay_tokio_words(arguments) {
         found.tests.extend(ordinary(&packages)?.tests);
     }
-    Ok(found)
-}
-
-/// Builds what `arguments` select of `workspace` and returns what it has of this kind.
-fn find(kind: Kind, workspace: &Workspace, arguments: &CargoArgs, output: &OutputArgs) -> Result<Found, Error> {
-    let Some(packages) = workspace.package_words(arguments) else { return Ok(Found::default()) };
-    let mut found = discover::discover(model::build(workspace, &packages, arguments, output)?)?;
-    found.tests.retain(|test| test.record.kind == kind);
     Ok(found)
 }
 

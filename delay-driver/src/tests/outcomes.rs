@@ -85,7 +85,7 @@ struct Shop(u64);
 
 impl Shop {
     /// Each of the `turns` names the caller that takes its next step.
-    fn run(&self, turns: impl Iterator<Item = usize>) -> Seen {
+    fn run(self, turns: impl Iterator<Item = usize>) -> Seen {
         let [is_idempotent, is_optimistic, is_atomic, charges, reads, asserts] =
             [0, 1, 2, 3, 4, 5].map(|bit| self.0 >> bit & 1 == 1);
         let (mut seen, mut count, mut read) = (Seen::default(), 0, [None; 2]);
@@ -100,12 +100,12 @@ impl Shop {
         Seen { read: reads.then_some(count), asserted: asserts.then_some(count), ..seen }
     }
 
-    fn serially(&self, order: &[usize]) -> Seen {
+    fn serially(self, order: &[usize]) -> Seen {
         self.run(order.iter().flat_map(|caller| [*caller; 2]))
     }
 
     /// Every part has a random value and a key beside what was `seen`.
-    fn calls(&self, seen: Seen, noise: u64) -> Vec<Call> {
+    fn calls(self, seen: Seen, noise: u64) -> Vec<Call> {
         let json = |nth, more: &str| format!(r#"{{"at":{},"key":"SEKRET"{more}}}"#, mix(noise, nth) >> 32);
         let (request, refusal) = match self.0 >> 6 {
             0 => (post(""), "409"),
