@@ -24,7 +24,7 @@ const LONG_TEST: Duration = Duration::from_secs(10);
 /// Short tests start the optimised build once they have together taken about as long as that build does. Earlier runs count too.
 pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
 
-/// How many times its budget a postponed test gets. Optimising makes a search about that much faster.
+/// How many times its budget a postponed test gets. That is enough to do the work of an optimised search.
 const TIME_FACTOR: u32 = 16;
 
 /// The optimised build of the tests. Dropping it cancels the build.

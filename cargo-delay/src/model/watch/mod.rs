@@ -40,8 +40,16 @@ pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 
 /// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
 const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
-const PRIVATE_GENERICS: &str = "-Zshare-generics=no";
-/// The variable that lets a stable compiler accept [`PRIVATE_GENERICS`].
+/// For the engine at level 0. The first flag keeps its generic code apart from the code with hooks. The others inline small functions
+/// and drop std's own checks, which makes a search more than twice as fast and costs almost no compile time.
+const UNOPTIMISED_ENGINE: [&str; 5] = [
+    "-Zshare-generics=no",
+    "-Zinline-mir=yes",
+    "-Zmir-opt-level=2",
+    "-Zub-checks=no",
+    "-Cpasses=always-inline cgscc(inline,function(sroa,simplifycfg))",
+];
+/// The variable that lets a stable compiler accept [`UNOPTIMISED_ENGINE`].
 const UNSTABLE: [(&str, &str); 1] = [("RUSTC_BOOTSTRAP", "1")];
 const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
 
@@ -60,7 +68,7 @@ pub(crate) fn applies(workspace: &Workspace, arguments: &CargoArgs) -> bool {
 /// Locks and prepares the directory of the build. The result makes the call of cargo.
 pub(super) fn prepare<'w>(workspace: &'w Workspace, arguments: &CargoArgs) -> Result<Wrapped<'w>, Error> {
     let passes: Vec<String> = passes::unoptimised().chain(passes::optimised()).collect();
-    let stamp = |_: &Path| format!("{:?}", (FLAGS, OVERRULED, READABLE, &passes, sources()));
+    let stamp = |_: &Path| format!("{:?}", (FLAGS, UNOPTIMISED_ENGINE, OVERRULED, READABLE, &passes, sources()));
     let wrapped = Wrapped::lock(workspace, ".watched", DIRECTORY_ENV, stamp)?;
     for (name, text) in sources() {
         let path = wrapped.directory.join(name);
@@ -112,20 +120,21 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     code
 }
 
-/// Level 0 needs an unstable flag to keep generic code private. A compiler that has lost the flag gets level 2 instead.
+/// Level 0 needs unstable flags. A compiler that has lost one of them gets level 2 instead.
 fn compile_unoptimised_engine(mut words: Vec<OsString>, package: &str) -> io::Result<ExitCode> {
-    if has_private_generics(&words)? {
-        words.push(PRIVATE_GENERICS.into());
+    if accepts_unstable_flags(&words)? {
+        words.extend(UNOPTIMISED_ENGINE.map(Into::into));
     } else {
-        eprintln!("warning: this compiler refuses {PRIVATE_GENERICS}, so {package} is optimised, which takes longer");
+        eprintln!("warning: this compiler refuses an unstable flag, so {package} is optimised, which takes longer");
         words.push("-Copt-level=2".into());
     }
     wrapper::run_compiler(&words, &UNSTABLE)
 }
 
-/// Whether the compiler of this call accepts [`PRIVATE_GENERICS`].
-fn has_private_generics(words: &[OsString]) -> io::Result<bool> {
-    let probe = Command::new(compiler(words)?).args([PRIVATE_GENERICS, "--print=sysroot"]).envs(UNSTABLE).output()?;
+/// Whether the compiler of this call accepts [`UNOPTIMISED_ENGINE`].
+fn accepts_unstable_flags(words: &[OsString]) -> io::Result<bool> {
+    let probe =
+        Command::new(compiler(words)?).args(UNOPTIMISED_ENGINE).arg("--print=sysroot").envs(UNSTABLE).output()?;
     Ok(probe.status.success())
 }
 
@@ -198,12 +207,12 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn the_engine_is_optimised_if_the_compiler_cannot_keep_generics_private() {
+    fn the_engine_is_optimised_if_the_compiler_refuses_the_unstable_flags() {
         let directory = tempfile::tempdir().unwrap();
         let [wrapper, log] = ["wrapper", "log"].map(|name| directory.path().join(name));
         fs::write(&wrapper, format!("echo \"$@\" > '{}'", log.display())).unwrap();
         // The programs `true` and `false` stand for two compilers, behind a wrapper that logs its arguments.
-        for (compiler, flag) in [("true", PRIVATE_GENERICS), ("false", "-Copt-level=2")] {
+        for (compiler, flag) in [("true", &*UNOPTIMISED_ENGINE.join(" ")), ("false", "-Copt-level=2")] {
             let words = vec!["sh".into(), wrapper.clone().into(), compiler.into()];
             compile_unoptimised_engine(words, "delay-core").unwrap();
             assert_eq!(fs::read_to_string(&log).unwrap(), format!("{compiler} {flag}\n"));
