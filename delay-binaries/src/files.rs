@@ -31,7 +31,7 @@ pub fn section<'a>(executable: &'a [u8], names: &[&str]) -> Option<&'a [u8]> {
     file.sections().find(|section| section.name().is_ok_and(|name| names.contains(&name)))?.data().ok()
 }
 
-/// The functions for which an object file has a replacement whose name begins with `__wrap_`.
+/// Lists each `NAME` for which an object file has a symbol `__wrap_NAME`. The linker's `--wrap=NAME` sends calls of `NAME` there.
 pub fn wrapped_functions(object: &[u8]) -> io::Result<Vec<&str>> {
     let file = object::File::parse(object).map_err(io::Error::other)?;
     Ok(file.symbols().filter_map(|symbol| symbol.name().ok()?.strip_prefix("__wrap_")).collect())
@@ -49,7 +49,7 @@ pub fn bitcode(rlib: &[u8]) -> Option<Vec<&[u8]>> {
     Some(modules)
 }
 
-/// Finds the global allocator and the writable statics of an executable. The result lists no packages.
+/// Finds the global allocator and the writable statics of an executable. The caller fills in the map's `packages`.
 pub fn watched_map(executable: &[u8]) -> io::Result<Map> {
     let binary = object::File::parse(executable).map_err(io::Error::other)?;
     let mut map = Map::default();

@@ -15,7 +15,7 @@ use std::{
 #[expect(missing_debug_implementations, reason = "the loader does not implement `Debug`")]
 pub struct Sources<'a> {
     functions: &'a [Function],
-    /// The first address of each function, by its name.
+    /// Maps a function's full name to the address at which its code starts.
     starts: HashMap<&'a str, u64>,
     lines: addr2line::Loader,
 }

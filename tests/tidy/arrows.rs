@@ -20,7 +20,7 @@ const COMPILED_ELSEWHERE: [&str; 3] = [
 /// A crate or a folder, and one of its top-level modules.
 type Room = (String, String);
 
-/// What each room may use in its crate, in the order of `arrows.txt`.
+/// Parses `arrows.txt`: each module, with the sibling modules that it may import.
 fn arrows() -> Vec<(Room, BTreeSet<String>)> {
     let (mut place, mut rows) = ("", Vec::new());
     for line in include_str!("arrows.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {

@@ -25,7 +25,8 @@
 //!   `bugs_in_unsafe_code_are_found_explained_and_pinned`.
 //! - Textual IR has one definition or call on a line. Used by: `unchanged/build/optimise.rs`. Check:
 //!   `a_hot_dependency_is_optimised_and_keeps_its_steps`.
-//! - The unstable flags for the engine exist. Used by: `model/watch/mod.rs`. Check: run-time: without them, the engine is optimised, with a warning.
+//! - rustc accepts the `-Z` flags in `UNOPTIMISED_ENGINE`. Used by: `model/watch/mod.rs`. Check: run-time: if rustc refuses one, the
+//!   command warns and builds the engine at opt-level 2.
 //! - A library's metadata has a hash of each dependency, and no trace of a remapped path. Used by: `model/watch/reuse.rs`. Check:
 //!   `a_second_project_reuses_the_engine_unless_an_input_differs`.
 //! - The precompiled std has frame pointers. Used by: `delay-sim/src/machine/stack.rs`. Check: none of its own.

@@ -19,7 +19,7 @@ pub(crate) struct UnchangedArgs {
     /// Do not search for these kinds of RISK, even if they are denied.
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     pub(crate) without: Vec<RiskName>,
-    /// Accept the risks that this run finds, in .config/delay.toml. An entry covers all failures of its kind at one assertion.
+    /// Accept the risks that this run finds, in .config/delay.toml. That also hides new bugs of the same kind that fail the same assertion.
     #[arg(long)]
     pub(crate) accept_risks: bool,
     /// Go on searching a test after a failure, and report each distinct failure once.

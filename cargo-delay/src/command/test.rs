@@ -155,8 +155,7 @@ fn run_plans(
         let flow = if is_provisional && !tests.iter().any(is_unchanged) {
             let build = BackgroundBuild { workspace, arguments: cargo, output, interrupt, cargo: None };
             let (earlier, started) = (optimise::provisional_time(workspace), Instant::now());
-            let flow =
-                provisional::run(plan, first, (build, provisional::PATIENCE.saturating_sub(earlier)), &mut tell)?;
+            let flow = provisional::run(plan, first, (build, provisional::patience(earlier)), &mut tell)?;
             optimise::set_provisional_time(workspace, earlier + started.elapsed());
             flow
         } else {

@@ -21,10 +21,16 @@ use std::{
 /// The optimised build starts once a single test has run for this long, or once a test is postponed.
 const LONG_TEST: Duration = Duration::from_secs(10);
 
-/// Short tests start the optimised build once they have together taken about as long as that build does. Earlier runs count too.
-pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
+/// About how long the optimised build takes.
+const BUILD_TIME: Duration = Duration::from_mins(1);
 
-/// How many times its budget a postponed test gets. That is enough to do the work of an optimised search.
+/// How long a run of short tests waits before it starts the optimised build, if `earlier` runs have taken this long in total.
+/// A run of a few seconds never starts the build, because the end of the run would cancel it.
+pub(crate) fn patience(earlier: Duration) -> Duration {
+    BUILD_TIME.saturating_sub(earlier).max(LONG_TEST)
+}
+
+/// The budget of a postponed test is multiplied by this number, to make up for the slower engine.
 const TIME_FACTOR: u32 = 16;
 
 /// The optimised build of the tests. Dropping it cancels the build.
@@ -220,6 +226,12 @@ mod tests {
         };
         _ = run(&plan, 0, (build, patience), tell).unwrap();
         events.join(" ")
+    }
+
+    #[test]
+    fn earlier_runs_shorten_the_wait_but_a_short_run_starts_no_build() {
+        let seconds = [0, 20, 55, 3_600].map(|earlier| patience(Duration::from_secs(earlier)).as_secs());
+        assert_eq!(seconds, [60, 40, 10, 10]);
     }
 
     #[test]

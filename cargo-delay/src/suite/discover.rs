@@ -34,7 +34,7 @@ pub(crate) struct Test {
 }
 
 impl Test {
-    /// A delay test of a `binary`, in which libtest ignores the tests with the names in `ignored`.
+    /// Makes a test from its `record`. `ignored` has the names of the binary's `#[ignore]` tests.
     pub(crate) fn new(binary: &Arc<TestBinary>, record: TestRecord, ignored: &BTreeSet<String>) -> Self {
         Self {
             binary: Arc::clone(binary),

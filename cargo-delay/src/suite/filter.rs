@@ -77,7 +77,7 @@ impl Filter {
         self.words.iter().filter(is_unknown).map(|word| near_test(word, tests)).collect()
     }
 
-    /// The `tests` of a `workspace` that are meant.
+    /// Returns the `tests` that match the whole filter.
     pub(crate) fn select_in(&self, workspace: &Workspace, tests: &[Test]) -> Vec<Test> {
         let mut tests = self.select(tests);
         tests
@@ -85,7 +85,7 @@ impl Filter {
         tests
     }
 
-    /// The tests that are meant, if the filtersets are ignored.
+    /// Returns the `tests` that match the words and options. Filtersets are not applied.
     fn select(&self, tests: &[Test]) -> Vec<Test> {
         let mut filter = self.clone();
         // The shell splits a name that was pasted as it is printed, `BINARY NAME`; as two words it would match the whole binary.

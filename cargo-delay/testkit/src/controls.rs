@@ -88,11 +88,12 @@ pub fn end_faults() {
 
 /// Spends no delays or faults on what the test has done so far. Does nothing under plain `cargo test`.
 ///
-/// In a test with nodes, up to eight random incidents begin from a copy of the cluster at this call, with its memory and its
-/// temporary directory. They share their seed, and differ in their faults and their environment. `-v` counts those incidents.
+/// To save time, the simulator takes a snapshot of a test with nodes at this call: its memory and its temporary directory. Up to
+/// eight schedules with random faults (*incidents*) then continue from that snapshot. They have the same seed, but different faults
+/// and latencies. `-v` counts those incidents.
 ///
-/// A failure is run again from the beginning of the test, and its trace replays from there. A restored file can have another
-/// modification time or inode. If an incident fails only from a copy, it counts as passing, and no further copy is made.
+/// A failing incident is repeated from the beginning of the test, because a restored file can have another modification time or
+/// inode. If the repetition passes, the failure is ignored and no further snapshot is taken. Traces also replay from the beginning.
 ///
 /// Each incident starts its own cluster in these cases:
 ///

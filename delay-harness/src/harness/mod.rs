@@ -1,7 +1,7 @@
 //! One test from start to end: settings, pins, search, confirmation, minimisation, saving, report.
 //!
 //! The outer ring: here things may be printed, allocated and fail. Nothing below it knows that a command line tool
-//! exists. ARCHITECTURE.md lists the layers of this folder.
+//! exists. `tests/tidy/arrows.txt` lists the layers of this folder.
 //!
 //! Invariants: a test that is told as passed has replayed its pins and stands behind its coverage statement; a failure
 //! is saved before it is minimised.

@@ -40,8 +40,8 @@ pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 
 /// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
 const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
-/// For the engine at level 0. The first flag keeps its generic code apart from the code with hooks. The others inline small functions
-/// and drop std's own checks, which makes a search more than twice as fast and costs almost no compile time.
+/// The rustc flags for the engine at opt-level 0. The first keeps the engine's generic code apart from the code with hooks. The others inline small functions
+/// and drop std's checks of unsafe preconditions, which makes a search more than twice as fast and costs almost no compile time.
 const UNOPTIMISED_ENGINE: [&str; 5] = [
     "-Zshare-generics=no",
     "-Zinline-mir=yes",
@@ -120,7 +120,7 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     code
 }
 
-/// Level 0 needs unstable flags. A compiler that has lost one of them gets level 2 instead.
+/// Compiles the engine at opt-level 0, or at opt-level 2 if the compiler refuses one of the unstable flags.
 fn compile_unoptimised_engine(mut words: Vec<OsString>, package: &str) -> io::Result<ExitCode> {
     if accepts_unstable_flags(&words)? {
         words.extend(UNOPTIMISED_ENGINE.map(Into::into));
