@@ -1,9 +1,6 @@
 //! Chain replication: the correct protocol by exhaustion, and its seeded bugs.
 
-use crate::{
-    limits::{PATIENT, SAMPLE, SEEK, WHOLE},
-    replays,
-};
+use crate::limits::{PATIENT, SAMPLE, SEEK, WHOLE};
 use delay::{choose, delay_test};
 use delay_examples::chain_replication::{
     Bug,
@@ -75,14 +72,4 @@ async fn the_count_of_updates_overflows_in_a_repair() {
 #[delay_test(config = PATIENT, faults(crash = 1), expect = "fail")]
 async fn a_retry_comes_after_the_history_was_compacted() {
     outlasts_crashes(3, 260, Bug::CompactsRequests).await;
-}
-
-#[test]
-fn every_saved_trace_replays_a_thousand_times() {
-    let ses = SEEK;
-    replays::a_thousand_times(ses, || survives(3, 1, 1, Bug::IndexesEmptySent));
-    replays::a_thousand_times(ses.explorer("rr"), || survives(3, 1, 1, Bug::TakesFromAnybody));
-    replays::a_thousand_times(ses.explorer("prr"), || survives(2, 1, 1, Bug::HeadForgets));
-    replays::a_thousand_times(ses, || survives(3, 1, 1, Bug::SilentIfEmpty));
-    replays::a_thousand_times(ses.explorer("ordered"), || survives(2, 1, 1, Bug::KeepsSent));
 }

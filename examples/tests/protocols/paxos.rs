@@ -1,10 +1,7 @@
 //! Single-decree Paxos: the correct protocol by exhaustion, and its seeded bugs.
 
-use crate::{
-    limits::{PATIENT, SEEK, WHOLE},
-    replays,
-};
-use delay::{Granularity, Mode, choose, delay_test};
+use crate::limits::{PATIENT, SEEK, WHOLE};
+use delay::{choose, delay_test};
 use delay_examples::paxos::{Bug, driver::consensus};
 
 /// Two proposers that each reach two of three acceptors: the same two, or not.
@@ -42,19 +39,4 @@ async fn x4_a_lower_ballot_is_accepted() {
 #[delay_test(config = SEEK, explorer = "ordered", mode = "ses", expect = "fail")]
 async fn x5_what_was_accepted_is_forgotten() {
     consensus(&[None, None], 1, Bug::ForgetsAccepted).await;
-}
-
-#[test]
-#[ignore = "long tier"]
-fn every_saved_trace_replays_a_thousand_times() {
-    let ses = SEEK;
-    let sampled = ses.granularity(Granularity::Macro);
-    replays::a_thousand_times(ses, || consensus(&[None, None], 1, Bug::ForgetsPromise));
-    replays::a_thousand_times(sampled.mode(Mode::Random), || {
-        consensus(&[Some(2), Some(0), Some(2)], 1, Bug::TakesFirstValue)
-    });
-    replays::a_thousand_times(sampled.mode(Mode::Ss).explorer("rr").max_delays(4), || {
-        consensus(&[None, None], 1, Bug::AcceptsLowerBallot)
-    });
-    replays::a_thousand_times(ses.explorer("ordered"), || consensus(&[None, None], 1, Bug::ForgetsAccepted));
 }

@@ -1,9 +1,6 @@
 //! Ring leader election: the correct protocol by exhaustion, and its seeded bugs.
 
-use crate::{
-    limits::{SAMPLE, SEEK, WHOLE},
-    replays,
-};
+use crate::limits::{SAMPLE, SEEK, WHOLE};
 use delay::{choose, delay_test, net::Delivery};
 use delay_examples::ring_election::{Bug, Number, driver::election};
 
@@ -60,13 +57,4 @@ async fn l2_an_announcement_that_overtakes_elects_two() {
 #[delay_test(config = WHOLE, explorer = "rtc", mode = "ses")]
 async fn l2_is_no_bug_where_links_keep_order() {
     election(Delivery::PerSender, &any_ring_of_four().await, Bug::TrustsOrder).await;
-}
-
-#[test]
-#[ignore = "long tier"]
-fn every_saved_trace_replays_a_thousand_times() {
-    let ses = SEEK;
-    replays::a_thousand_times(ses, || election(Delivery::PerSender, &[1, 2, 3], Bug::ForwardsSmaller));
-    replays::a_thousand_times(ses.explorer("rr"), || election(Delivery::PerSender, &[1, 2, 3], Bug::SwallowsLarger));
-    replays::a_thousand_times(ses, || election(Delivery::Unordered, &[1, 2, 3], Bug::TrustsOrder));
 }

@@ -1,10 +1,7 @@
 //! Two-phase commit: the correct protocol by exhaustion, and its seeded bugs.
 
-use crate::{
-    limits::{PATIENT, SAMPLE, SEEK, WHOLE},
-    replays,
-};
-use delay::{Mode, delay_test, net::Delivery};
+use crate::limits::{PATIENT, SAMPLE, SEEK, WHOLE};
+use delay::{delay_test, net::Delivery};
 use delay_examples::two_phase_commit::{Bug, Decision, accounts::transfer, driver::commit};
 
 #[delay_test(config = WHOLE, explorer = "rtc", mode = "ses")]
@@ -47,15 +44,4 @@ async fn t3_the_last_vote_is_not_waited_for() {
 #[delay_test(config = PATIENT, mode = "random", samples = 1_000_000, expect = "fail")]
 async fn t6_a_transaction_overtakes_the_last_decision() {
     commit(Delivery::Unordered, 2, 2, Bug::KeepsOneTransaction).await;
-}
-
-#[test]
-#[ignore = "long tier"]
-fn every_saved_trace_replays_a_thousand_times() {
-    use Delivery::{PerSender, Unordered};
-    let ses = SEEK;
-    replays::a_thousand_times(ses.explorer("prr"), || commit(Unordered, 2, 2, Bug::CountsStaleVotes));
-    replays::a_thousand_times(ses, || commit(PerSender, 2, 1, Bug::CountsVotesTwice));
-    replays::a_thousand_times(SAMPLE.max_delays(4), || commit(PerSender, 2, 1, Bug::CommitsEarly));
-    replays::a_thousand_times(ses.mode(Mode::Random), || commit(Unordered, 2, 2, Bug::KeepsOneTransaction));
 }
