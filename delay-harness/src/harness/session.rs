@@ -8,7 +8,11 @@ use super::{
     quiet::Prints,
     stepper,
 };
-use crate::replay::{self, Replayed, minimise, story::Story};
+use crate::replay::{
+    self, Replayed,
+    minimise::{self, ExactSearch},
+    story::Story,
+};
 use delay_core::{
     live::{Live, Status, event::Event, relies_on_waker, traced},
     world::Choice,
@@ -227,6 +231,7 @@ impl<'b> Session<'_, 'b> {
         explorer: &AnyExplorer,
         finding: &Finding,
         mut first: Failure,
+        exact_search: ExactSearch,
     ) -> (Finding, Failure) {
         // The assumptions no longer change, since a replay has to find this execution under the same ones.
         (self.program.options.premises_are_given, self.program.options.patience) = (true, u64::MAX);
@@ -238,8 +243,9 @@ impl<'b> Session<'_, 'b> {
         if finding.violation.forever().is_none() {
             program.options.max_steps = program.options.max_steps.min(enough.saturating_add(256));
         }
-        let smallest =
-            quiet::muted(|| minimise::minimise(program, explorer, finding, self.settings.max_delays, &self.budget));
+        let smallest = quiet::muted(|| {
+            minimise::minimise(program, explorer, finding, self.settings.max_delays, exact_search, &self.budget)
+        });
         if smallest == *finding {
             return (smallest, first);
         }

@@ -34,14 +34,22 @@ const STATES_MAX: u64 = 20_000;
 /// Candidates tried for fewer steps.
 const SHIFTS_MAX: u32 = 400;
 
-/// Makes a finding smaller, as far as it goes within its bounds. A lasso stays as it is: it was built short, and what is
-/// left of its delays would be another loop. So does what was hot for too long: an execution with few delays is not fair,
-/// and to be hot for long says nothing there.
+/// Whether minimising includes the exhaustive search for a schedule with fewer delays.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ExactSearch {
+    Run,
+    /// That search starts from the default schedule, so for a second finding of one violation it would repeat the same work.
+    Skip,
+}
+
+/// Makes a finding smaller, within the limits above. A lasso is returned unchanged, because fewer delays would lead to another loop.
+/// So is a monitor that stayed hot for too long, because a schedule with few delays is unfair and would prove nothing.
 pub fn minimise(
     program: Program<'_>,
     explorer: &AnyExplorer,
     finding: &Finding,
     max_delays: Option<u32>,
+    exact_search: ExactSearch,
     budget: &Budget<'_>,
 ) -> Finding {
     let finding = finding.clone();
@@ -63,7 +71,10 @@ pub fn minimise(
     let simpler = needs_simplifying.then(|| simplified(&program, explorer, &finding, budget));
     let simpler = simpler.flatten().unwrap_or(finding);
     let budget = &budget.allowance();
-    let finding = fewer_delays(&program, explorer, simpler.clone(), budget);
+    let finding = match exact_search {
+        ExactSearch::Run => fewer_delays(&program, explorer, simpler.clone(), budget),
+        ExactSearch::Skip => simpler.clone(),
+    };
     let mut smaller = Smaller { live: program.live(), explorer, meter: budget.meter(), best: finding };
     smaller.drop_deviations();
     smaller.spend_less();

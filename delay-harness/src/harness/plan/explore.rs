@@ -1,8 +1,11 @@
 //! Runs the search, and completes its report: a failure is minimised and narrated.
 
-use crate::harness::{
-    report::Report,
-    session::{Risks, Session, Work},
+use crate::{
+    harness::{
+        report::Report,
+        session::{Risks, Session, Work},
+    },
+    replay::minimise::ExactSearch,
 };
 use delay_core::live::{inputs, native::platform};
 use delay_explorers::any::AnyExplorer;
@@ -36,7 +39,7 @@ impl Session<'_, '_> {
         if matches!(self.work, Work::Find) {
             return report;
         }
-        let (_, mut failure) = self.minimise(explorer, &finding, first);
+        let (_, mut failure) = self.minimise(explorer, &finding, first, ExactSearch::Run);
         let path = self.narrate(explorer, &failure.trace, &mut failure.story);
         drop(silence);
         self.prints.show(&mut self.narrator(&failure.trace), &path, "the failing execution once more");

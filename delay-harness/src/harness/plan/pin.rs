@@ -9,7 +9,7 @@ use crate::{
         quiet,
         session::{Failure, Session, Work},
     },
-    replay::{self, Replayed, incident::Search},
+    replay::{self, Replayed, incident::Search, minimise::ExactSearch},
 };
 use delay_core::live::Options;
 use delay_explorers::{any::AnyExplorer, search::Outcome};
@@ -135,7 +135,7 @@ impl Session<'_, '_> {
         let (finding, mut failure) = (settled.stop.finding()?, run.failure?);
         session.budget = self.budget.renewed();
         if self.expect == Expect::Pass {
-            (_, failure) = session.minimise(explorer, finding, failure);
+            (_, failure) = session.minimise(explorer, finding, failure, ExactSearch::Run);
         }
         Some(session.explained(explorer, failure))
     }

@@ -3,9 +3,12 @@
 //! Invariant: this works on a copy of the session, so the search within the bound keeps its assumptions.
 
 use super::{Run, warm_up::WarmUp};
-use crate::harness::{
-    config::Expect,
-    session::{Failure, Risks, Session, Standing},
+use crate::{
+    harness::{
+        config::Expect,
+        session::{Failure, Risks, Session, Standing},
+    },
+    replay::minimise::ExactSearch,
 };
 use delay_core::live::Options;
 use delay_explorers::{
@@ -56,7 +59,9 @@ pub(super) fn judge(
         return Judgement::Retry(Box::new(options));
     };
     let Some(finding) = stop.finding() else { crate::bug!("a confirmed failure has no finding") };
-    let (smallest, minimised) = session.minimise(explorer, finding, failure);
+    let is_known = risks.distinct.iter().any(|known| known.is_like(&finding.violation));
+    let exact_search = if is_known { ExactSearch::Skip } else { ExactSearch::Run };
+    let (smallest, minimised) = session.minimise(explorer, finding, failure, exact_search);
     let (bound, standing) = (session.bound(), (session.standing)(&minimised.violation));
     if standing == Standing::Accepted && bound.has_extra_delays(minimised.distance()) {
         return retry;
@@ -66,7 +71,7 @@ pub(super) fn judge(
         return Judgement::EndSearch(Box::new(Ended { outcome, options: session.program.options }));
     }
     risks.minimised += 1;
-    if !risks.distinct.iter().any(|known| known.is_like(&minimised.violation)) {
+    if !is_known {
         risks.distinct.push(minimised.violation.clone());
     }
     if risks.smallest.as_ref().is_none_or(|known| minimised.distance().deviations < known.distance().deviations) {
