@@ -21,7 +21,7 @@ pub struct Pin {
 pub enum PinState {
     /// The pin's incident has happened without the pinned failure. Either the pin was recorded as a pass, or something else has failed.
     Passes,
-    /// The pin was recorded as a failure. Its incident has happened again, and nothing has failed.
+    /// The pin was recorded as a failure. The same faults and stalls were injected again, and the test passed.
     Fixed,
     /// The pinned failure has happened again.
     Fails,

@@ -27,7 +27,7 @@ pub(super) fn row(story: &Story, at: usize, places: &Places) -> Row {
     Row::Step(Box::new(places.shorten_event(event::Event { mark, is_cause, ..(&story.events[at]).into() })))
 }
 
-/// The row of an event, after that of the delays that come right before the event.
+/// The row of an event. If delays come right before the event, a row for those delays comes first.
 pub(super) fn with_delays(story: &Story, at: usize) -> impl Iterator<Item = Row> {
     let delays = turn(story, at).map(|Turn { deviation, process, without }| {
         let matters = match without {

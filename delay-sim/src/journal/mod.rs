@@ -36,7 +36,7 @@ pub struct Leftover {
 
 /// The file that lists the leftovers of all tests of a run, each path with a zero byte after it.
 ///
-/// The directory of a `journal` lies in that of its test, and that in the run's.
+/// The run's directory holds a directory for each test, which holds the directory of the `journal`.
 pub fn leftovers_file(journal: &Path) -> PathBuf {
     journal.ancestors().nth(2).unwrap_or(journal).join("leftovers")
 }

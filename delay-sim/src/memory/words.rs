@@ -27,7 +27,7 @@ pub(super) struct Store {
     pub(super) clock: Clock,
     /// The index of the store's witness in a narrated execution (`evidence.rs`).
     pub(super) witness: Option<usize>,
-    /// When each thread has first written or read this store.
+    /// For each thread, the time at which the thread first wrote or read this store.
     uses: Vec<Moment>,
     /// The position of the first `SeqCst` access that has written or read this store.
     first_seq_cst: Option<u32>,

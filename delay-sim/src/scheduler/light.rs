@@ -18,7 +18,7 @@ use crate::wire::{IDLE_STEPS, Kind, Rule};
 /// In an incident, a process is not suspected of spinning during this many first steps of its turn. Most turns are shorter.
 const SHORT_TURN_STEPS: u32 = 256;
 
-/// The step numbers up to which the present turn can skip some of the scheduler's checks.
+/// While one process keeps running, the scheduler can skip some of its checks until these steps.
 #[derive(Default)]
 pub(crate) struct ShortTurn {
     /// The last step at which the process is neither suspected of spinning, nor interrupted by the kernel.

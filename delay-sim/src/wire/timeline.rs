@@ -35,7 +35,7 @@ named! {
         Explore = "explore",
         /// The test calls `end_faults`.
         EndFaults = "end-faults",
-        /// The text of this and of the next two is a sentence.
+        /// An event of the kind `Crash`, `Outage` or `Recovery` has a whole sentence as its text.
         Crash = "crash",
         Outage = "outage",
         Recovery = "recovery",

@@ -20,8 +20,8 @@ use std::{
 /// The `codegen-units` by which the wrapper of rustc recognises a crate of the fast build. No real profile has this number.
 pub(super) const MARKER: &str = "40503";
 
-/// The flags that turn an unoptimised crate into one of the fast build. One codegen unit allows the most inlining. A crate that
-/// `is_local` keeps several, so that an edit recompiles only some of them.
+/// The flags with which the fast build optimises a crate. A dependency gets one codegen unit, which allows the most inlining.
+/// A local crate gets several units, so that an edit recompiles only some of them.
 pub(super) fn flags(is_local: bool) -> Vec<String> {
     let fixed = [
         "-Copt-level=2",

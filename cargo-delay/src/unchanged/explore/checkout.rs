@@ -1,4 +1,4 @@
-//! Decides which of a schedule's changes to the user's files stay, so that a run leaves the checkout as `cargo test` would.
+//! Keeps or undoes the changes that a schedule makes to the user's files, so that a run leaves the checkout as `cargo test` would.
 //!
 //! | the schedule | in the checkout | elsewhere |
 //! |---|---|---|

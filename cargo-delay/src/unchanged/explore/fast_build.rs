@@ -40,7 +40,7 @@ impl Ending {
         }
     }
 
-    /// The part of an ending that is equal in both builds: the status, and whether there is a deadlock, a cut or an unjoined panic.
+    /// What must be equal in both builds: the exit status, and whether the execution deadlocked, was cut short or had an unjoined panic.
     fn kind(&self) -> (i32, bool, bool, bool) {
         let [_, unjoined_panic] = &self.panics;
         (self.status, self.is_deadlocked, self.is_cut, unjoined_panic.is_some())

@@ -34,13 +34,13 @@ const FAILURES_MAX: usize = 10;
 /// The origin of a finding that the user has kept already.
 pub(super) const FOUND_BY_A_PIN: &str = "found by a pin";
 
-/// A line with the least limits that allow these `faults`.
+/// A line that suggests the smallest limits under which these `faults` would fail the test.
 fn limits_to_state(faults: &[Injection]) -> String {
     let (latencies, outages): (Vec<_>, Vec<_>) = faults.iter().partition(|it| it.disruption.is_slowness());
     let longest = outages.iter().map(|it| it.lasts).max().unwrap_or(0);
     let latency = latencies.iter().map(|it| it.amount).max().unwrap_or(0);
     format!(
-        "This incident is a failure of a test that calls `limit_outages(Duration::from_millis({longest}), Duration::from_millis({latency}))`.\n"
+        "To make such outages and latency fail the test, call `limit_outages(Duration::from_millis({longest}), Duration::from_millis({latency}))`.\n"
     )
 }
 

@@ -70,7 +70,7 @@ pub(super) fn incident_of(trace: &Trace) -> io::Result<Incident> {
     })
 }
 
-/// Edits shift the numbers in a text, such as that of a task, and the lengths of lists.
+/// Edits shift the numbers in a text, such as a task's number, and the lengths of lists.
 pub(super) fn letters(text: &str) -> String {
     text.replace(|it: char| !it.is_alphabetic(), "")
 }

@@ -66,7 +66,7 @@ fn an_outage_is_a_risk_until_the_test_states_its_limits() {
         " schedules)",
         "FINDING",
         "risk `outages`",
-        "calls `limit_outages(Duration::from_millis(",
+        "fail the test, call `limit_outages(Duration::from_millis(",
     ]);
     explore("30", "clusters::risky::downtime --without outages").ends_with(0).says(&["1 passed"]);
     explore("500", "clusters::limited::overtaking").ends_with(100).says(&["overtakes another"]).does_not_say("risk `");

@@ -46,7 +46,7 @@ pub(super) fn judge(
         Some(Standing::New) | None => {}
     }
     session.budget = session.budget.renewed();
-    // The trace of a later failure must not replace that of the smallest one.
+    // The trace of a later failure must not replace the trace of the smallest failure.
     let on_failure = if risks.smallest.is_none() { session.on_risk } else { &|_: &Failure| {} };
     (session.program.options, session.on_failure) = (ended.options, on_failure);
     let mut run = Run { first, ..Run::new(&mut session, explorer) };

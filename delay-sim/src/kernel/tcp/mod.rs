@@ -65,9 +65,9 @@ pub(crate) struct Stream {
     held: VecDeque<Segment>,
     /// The bytes that were written and have not arrived yet.
     pending_bytes: usize,
-    /// When the last segment that it has sent arrives. No later one overtakes that.
+    /// The arrival time of the last segment that was sent. Later segments never arrive earlier.
     last_arrival: u64,
-    /// When the last packet of the peer arrived.
+    /// The arrival time of the last packet from the peer.
     last_heard: u64,
     timer: Option<Timer>,
     /// The connection was aborted at this end, or its host has lost power. Any packet for it is answered with a reset.

@@ -40,7 +40,7 @@ enum Purpose {
 
 #[derive(Clone, Copy)]
 struct Backoff {
-    /// When the oldest unacknowledged segment was sent.
+    /// The time at which the oldest unacknowledged segment was sent.
     since: u64,
     expiries: u32,
     /// How many segments have reached the peer without an acknowledgement coming back.

@@ -65,7 +65,7 @@ pub(super) struct Mix {
 }
 
 impl Mix {
-    /// `length` is that of the default schedule, if it ends.
+    /// `length` is the length of the default schedule, if that schedule ends.
     pub(super) fn draw(length: Option<u32>, random: &mut SplitMix64) -> Self {
         let scale = 1 << (0..DOUBLINGS_MAX).take_while(|_| random.below(DOUBLED_ONE_IN) == 0).count();
         let latest = match length {

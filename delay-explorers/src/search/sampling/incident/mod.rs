@@ -51,7 +51,7 @@ pub(crate) struct Incident<'w> {
 }
 
 impl<'w> Incident<'w> {
-    /// `length` is that of the default schedule, if it ends.
+    /// `length` is the length of the default schedule, if that schedule ends.
     pub(crate) fn new(mut random: SplitMix64, waits: &'w mut Waits, length: Option<u32>, is_bounded: bool) -> Self {
         let mix = Mix::draw(length, &mut random);
         let mix = if is_bounded { mix.frugal() } else { mix };

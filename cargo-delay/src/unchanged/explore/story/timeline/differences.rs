@@ -21,7 +21,7 @@ pub(super) struct Fields {
     occurrences: HashMap<u64, usize>,
 }
 
-/// A field as two hashes: that of its kind of payload and its path, and that of these and its value.
+/// A field as two hashes. The first covers the kind of payload and the field's path, and the second also covers the value.
 type Field = [u64; 2];
 
 fn hash(value: impl Hash) -> u64 {
