@@ -60,11 +60,11 @@ fn a_race_is_found_and_reported_at_the_end_of_a_long_test() {
 #[test]
 #[ignore = "weekly tier"]
 fn a_race_is_reported_after_more_events_than_the_log_holds() {
-    let aligned_rows = ["\n       5  main ", "\n          -- thread "];
-    explore_in(&GATE, "--samples 40 long::fills_the_log")
-        .ends_with(100)
-        .says(&["the last update is lost", "and 1 delay"])
-        .says(&aligned_rows);
+    let outcome = explore_in(&GATE, "--samples 40 long::fills_the_log").ends_with(100);
+    let report = outcome.says(&["the last update is lost", "and 1 delay"]).stderr;
+    // The rows stay aligned although their step numbers have seven digits.
+    let column = |text| report.lines().find_map(|line| line.find(text)).unwrap();
+    assert_eq!(["main      spawns", "-- thread ", "main      panics"].map(column), [11; 3], "{report}");
 }
 
 #[test]
