@@ -3,7 +3,7 @@
 use super::Coverage;
 use crate::verdict;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, convert::Infallible};
 
 /// The numbers of one search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +28,22 @@ impl Covered {
     /// Why the search stopped; `None` if it had a verdict.
     pub fn reason(&self) -> Option<verdict::Stop> {
         REASONS.iter().find(|(word, _)| *word == self.stop).map(|(_, reason)| reason.clone())
+    }
+}
+
+// Release 0.5 exposed these methods on `delay::Coverage`, so programs may call them.
+impl Coverage {
+    /// Converts the coverage into the form in which it is saved.
+    #[deprecated = "`Coverage` implements `Serialize`"]
+    pub fn to_wire(&self, stop: &verdict::Stop, settings: BTreeMap<String, String>) -> Covered {
+        Covered::new(self.clone(), stop, settings)
+    }
+
+    /// The reverse of `to_wire`. The reason for the stop is `None` if the search had a verdict.
+    #[deprecated = "`Coverage` implements `Deserialize`"]
+    pub fn from_wire(covered: Covered) -> Result<(Self, Option<verdict::Stop>), Infallible> {
+        let reason = covered.reason();
+        Ok((covered.coverage, reason))
     }
 }
 
@@ -245,5 +261,13 @@ mod tests {
             assert_eq!(covered.stop, super::Stop::CutOff);
             assert_eq!(covered.coverage.unsupported(), Some(reason));
         }
+    }
+
+    #[test]
+    #[expect(deprecated, reason = "programs that were written for release 0.5 call these methods")]
+    fn the_methods_of_release_0_5_still_make_a_round_trip() {
+        let coverage = Coverage { states: 7, ..Coverage::new(&crate::settings::Settings::default()) };
+        let wire = coverage.to_wire(&Stop::States, [].into());
+        assert_eq!(Coverage::from_wire(wire), Ok((coverage, Some(Stop::States))));
     }
 }
