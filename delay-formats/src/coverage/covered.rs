@@ -266,7 +266,7 @@ mod tests {
     #[test]
     #[expect(deprecated, reason = "programs that were written for release 0.5 call these methods")]
     fn the_methods_of_release_0_5_still_make_a_round_trip() {
-        let coverage = Coverage { states: 7, ..Coverage::new(&crate::settings::Settings::default()) };
+        let coverage = Coverage { states: 7, ..Coverage::new(&Settings::default()) };
         let wire = coverage.to_wire(&Stop::States, [].into());
         assert_eq!(Coverage::from_wire(wire), Ok((coverage, Some(Stop::States))));
     }
