@@ -123,7 +123,9 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
         project.outcome(command)
     };
     with_link("", "test waits_for_its --budget 1h").ends_with(100).says(&[
-        "Optimising incidents for random incidents",
+        // The line also names the crates that other tests have just found hot in the shared target directory.
+        "Optimising ",
+        "incidents for random incidents",
         "Minimising",
         "a panic at src/incidents.rs:",
         "FAIL",
