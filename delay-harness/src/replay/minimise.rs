@@ -37,13 +37,18 @@ const SHIFTS_MAX: u32 = 400;
 /// Whether minimising includes the exhaustive search for a schedule with fewer delays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExactSearch {
+    /// The normal case.
     Run,
-    /// That search starts from the default schedule, so for a second finding of one violation it would repeat the same work.
+    /// For a failure that has been minimised before, from another schedule. The exhaustive search always starts from the default
+    /// schedule, so a second search would mostly visit the same states again.
     Skip,
 }
 
-/// Makes a finding smaller, within the limits above. A lasso is returned unchanged, because fewer delays would lead to another loop.
-/// So is a monitor that stayed hot for too long, because a schedule with few delays is unfair and would prove nothing.
+/// Looks for a simpler schedule with the same failure. Two kinds of liveness failure are returned unchanged:
+///
+/// - An endless loop (`Lasso`), because fewer delays would lead to a different loop.
+/// - A monitor that has waited too long (`Temperature`), because a schedule with few delays can starve a task, so a long wait in
+///   that schedule would not show a bug.
 pub fn minimise(
     program: Program<'_>,
     explorer: &AnyExplorer,

@@ -36,7 +36,7 @@ pub struct Leftover {
 
 /// The file that lists the leftovers of all tests of a run, each path with a zero byte after it.
 ///
-/// The run's directory holds a directory for each test, which holds the directory of the `journal`.
+/// The path of a `journal` is `RUN/TEST/JOURNAL`, and the file is `RUN/leftovers`.
 pub fn leftovers_file(journal: &Path) -> PathBuf {
     journal.ancestors().nth(2).unwrap_or(journal).join("leftovers")
 }

@@ -47,7 +47,7 @@ impl Output {
         let written = unsafe { libc::write(fd, bytes.as_ptr().cast(), kept) };
         if let Some(offset) = offset.filter(|_| kept > 0) {
             scheduler.note(Kind::Print, Site::default(), offset + kept, String::new());
-            // The stack of a print must not be attributed to the next event.
+            // `origin` is restored below, or the next event would be reported with the call stack of this print.
             let (host, origin) = (scheduler.me().host, scheduler.me().origin);
             scheduler.set_stack(frames::stack());
             if let Some(timeline) = scheduler.timeline() {

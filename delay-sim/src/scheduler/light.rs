@@ -18,7 +18,7 @@ use crate::wire::{IDLE_STEPS, Kind, Rule};
 /// In an incident, a process is not suspected of spinning during this many first steps of its turn. Most turns are shorter.
 const SHORT_TURN_STEPS: u32 = 256;
 
-/// While one process keeps running, the scheduler can skip some of its checks until these steps.
+/// The scheduler skips some checks while the same process keeps running. Each field is the last step for which a check is skipped.
 #[derive(Default)]
 pub(crate) struct ShortTurn {
     /// The last step at which the process is neither suspected of spinning, nor interrupted by the kernel.

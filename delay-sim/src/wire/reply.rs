@@ -96,7 +96,9 @@ named! {
         Exits = "exits",
         /// The last operation of a task that has not ended. If it is woken, the text says why it does not run.
         Waits = "waits",
-        /// A thread gets a fatal signal, or uses freed memory. For this kind and the next three, the text is a sentence without its subject.
+        /// A thread gets a fatal signal, or uses freed memory.
+        ///
+        /// The text of `Fatal`, `Conflict`, `WeakOrdering` and `MissedStore` says what the thread did, without naming the thread.
         Fatal = "fatal",
         /// One of the two accesses of a data race, or the call that freed memory which is later used.
         Conflict = "conflict",

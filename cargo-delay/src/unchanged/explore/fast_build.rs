@@ -40,7 +40,8 @@ impl Ending {
         }
     }
 
-    /// What must be equal in both builds: the exit status, and whether the execution deadlocked, was cut short or had an unjoined panic.
+    /// What must be equal in the ordinary and the fast build: the exit status, and whether the execution deadlocked, reached the
+    /// limit on steps, or had a panic in a task that was never joined.
     fn kind(&self) -> (i32, bool, bool, bool) {
         let [_, unjoined_panic] = &self.panics;
         (self.status, self.is_deadlocked, self.is_cut, unjoined_panic.is_some())

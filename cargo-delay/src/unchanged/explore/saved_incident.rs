@@ -70,7 +70,7 @@ pub(super) fn incident_of(trace: &Trace) -> io::Result<Incident> {
     })
 }
 
-/// Edits shift the numbers in a text, such as a task's number, and the lengths of lists.
+/// Keeps only the letters of an event's text, so that the text still matches after an edit has changed a task's number or a list's length.
 pub(super) fn letters(text: &str) -> String {
     text.replace(|it: char| !it.is_alphabetic(), "")
 }

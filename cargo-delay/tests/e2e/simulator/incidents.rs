@@ -123,7 +123,7 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
         project.outcome(command)
     };
     with_link("", "test waits_for_its --budget 1h").ends_with(100).says(&[
-        // The line also names the crates that other tests have just found hot in the shared target directory.
+        // The tests share a target directory, so this line may also name a dependency that another test wants optimised.
         "Optimising ",
         "incidents for random incidents",
         "Minimising",

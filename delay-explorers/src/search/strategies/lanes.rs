@@ -139,7 +139,7 @@ pub(super) fn run<'s, 'b>(
     ended
 }
 
-/// Adds the work of a further lane to the work of the first lane. Returns the further lane's failure.
+/// Adds the samples and conditions from another core's `answer` to the totals of the search. Returns that core's failure, if any.
 fn count_answer(answer: Answer, shared: &mut Shared<'_, '_>) -> Option<Failure> {
     shared.coverage.probed += answer.samples;
     shared.program.body.note_conditions(&answer.conditions);
