@@ -290,8 +290,8 @@ impl Survey {
         origin: &str,
     ) -> Result<Finding, Stop> {
         let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::Unconfirmed)?;
-        // A server that is broken, or full of what earlier schedules have left, makes every schedule fail.
-        if self.first.has(Fact::UsesServer) {
+        // A broken server makes every schedule fail, and so can the data or the files that earlier schedules have left.
+        if self.first.has(Fact::UsesServer) || self.first.has(Fact::SharesFiles) {
             driver.check_default(&self.default)?;
         }
         if self.requested.has(Switch::DataRaces) {

@@ -6,7 +6,7 @@
 
 pub mod access;
 pub mod http;
-pub mod journal;
+pub mod places;
 pub mod procfs;
 pub mod scenario;
 mod text;

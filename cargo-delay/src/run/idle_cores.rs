@@ -22,6 +22,11 @@ pub(crate) fn offer(scratch: &Path, cores: Range<usize>) {
     cores.for_each(|core| _ = File::create_new(directory.join(core.to_string())));
 }
 
+/// Takes back the offers of an earlier round.
+pub(super) fn withdraw_all(scratch: &Path) {
+    let _ = fs::remove_dir_all(scratch.join(DIRECTORY));
+}
+
 pub(crate) fn claim(scratch: &Path) -> Option<Core> {
     let mut files = fs::read_dir(scratch.join(DIRECTORY)).ok()?.filter_map(|entry| File::open(entry.ok()?.path()).ok());
     files.find(|file| file.try_lock().is_ok()).map(|file| Core { _lock: file })

@@ -12,7 +12,6 @@ mod output;
 pub(crate) mod provisional;
 pub(crate) mod rounds;
 pub(crate) mod strict;
-pub(crate) mod user_files;
 mod watchdog;
 
 use crate::{
@@ -23,7 +22,6 @@ use crate::{
         interrupt::{Interrupt, Wish},
         outcome::{End, Leave, Position, Status, Story, TestRun},
         output::Output,
-        user_files::Journals,
         watchdog::Watchdog,
     },
     suite::discover::Test,
@@ -148,18 +146,28 @@ impl RunEvent {
 }
 
 /// Runs the plan and tells `tell`, on this thread. Ends with the first error, and after that starts nothing.
-pub(crate) fn run(plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
+pub(crate) fn run(plan: &Plan<'_>, tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
+    run_in(scratch_directory()?.path(), plan, tell)
+}
+
+/// A new temporary directory for a run.
+fn scratch_directory() -> Result<tempfile::TempDir, Error> {
     let scratch = tempfile::Builder::new().prefix("cargo-delay-").tempdir();
-    let scratch = scratch.map_err(|error| Error::File { path: std::env::temp_dir(), error })?;
+    scratch.map_err(|error| Error::File { path: std::env::temp_dir(), error })
+}
+
+/// As [`run`], with a `scratch` directory that earlier rounds may have used.
+fn run_in(scratch: &Path, plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
+    idle_cores::withdraw_all(scratch);
     let control =
         Control { interrupt: plan.interrupt, halted: AtomicBool::new(false), abandoned: AtomicBool::new(false) };
     let threads = plan.threads.min(plan.tests.len());
     let (next, busy) = (AtomicUsize::new(0), &AtomicUsize::new(threads));
-    idle_cores::offer(scratch.path(), threads..plan.cores);
+    idle_cores::offer(scratch, threads..plan.cores);
     let (sender, receiver) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..threads {
-            let (sender, control, next, scratch) = (sender.clone(), &control, &next, scratch.path());
+            let (sender, control, next) = (sender.clone(), &control, &next);
             scope.spawn(move || {
                 work(plan, control, next, scratch, &sender);
                 idle_cores::offer(scratch, busy.fetch_sub(1, Ordering::Relaxed) - 1..plan.cores);
@@ -340,7 +348,6 @@ fn execute(
     output.wait(LEAK);
     events.read(&mut story).map_err(unusable)?;
     on_news(&mut story, None);
-    story.warnings.extend(restore_files(Journals::of(&files.scratch, child.id()), &mut family));
     let (end, leave) = match (stop.since, excess) {
         (Some(_), _) => (end(status), Leave::Stopped),
         (None, Some(excess)) => (excess.conclude(&mut story, started.elapsed()), Leave::Cut),
@@ -353,19 +360,6 @@ fn execute(
     let has_failure = matches!(run.status(), Status::Failed | Status::ExpectedFailure);
     run.story.is_postponed |= is_too_slow && leave != Leave::Stopped && !has_failure;
     Ok(run)
-}
-
-/// Undoes the last schedules of a test that was killed. Returns the warnings about all that the test could not undo.
-fn restore_files(journals: Journals, family: &mut Family) -> Vec<String> {
-    let abandoned = journals.abandoned();
-    if !abandoned.is_empty() {
-        // The test binary may still be running its schedule.
-        family.kill();
-    }
-    for journal in abandoned {
-        journal.undo(|_| true);
-    }
-    journals.close()
 }
 
 fn end(status: ExitStatus) -> End {

@@ -17,6 +17,7 @@ use delay_formats::protocol::{ErrorKind, Verdict};
 use std::{
     collections::BTreeSet,
     ops::ControlFlow,
+    path::Path,
     time::{Duration, Instant, SystemTime},
 };
 
@@ -61,9 +62,11 @@ pub(crate) fn run(
     let entry = |(index, test)| Entry { index, test, first_pass: None };
     let mut entries: Vec<Entry> = (first..).zip(plan.tests.iter().cloned()).map(entry).collect();
     let mut ends = budget.and_then(|budget| SystemTime::now().checked_add(budget));
+    // A postponed test finds its records there again.
+    let scratch = super::scratch_directory()?;
     while !entries.is_empty() {
         let tests = with_turns(&entries, plan.threads, ends);
-        let has_failed = round(&plan.with(&tests), &mut entries, &mut tell)?;
+        let has_failed = round(scratch.path(), &plan.with(&tests), &mut entries, &mut tell)?;
         let is_interrupted = plan.interrupt.wish() != Wish::GoOn;
         if is_interrupted || has_failed && plan.on_failure == OnFailure::Stop {
             flow = ControlFlow::Break(());
@@ -92,12 +95,13 @@ pub(crate) fn run(
 
 /// Runs a plan with one test for each entry, and removes the entries that end. Returns whether a test has failed.
 fn round(
+    scratch: &Path,
     plan: &Plan<'_>,
     entries: &mut Vec<Entry>,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<bool, Error> {
     let (mut ended, mut has_failed) = (Vec::new(), false);
-    super::run(plan, |event| {
+    super::run_in(scratch, plan, |event| {
         let event = match event {
             RunEvent::Started(at) if entries[at].is_postponed() => RunEvent::Quiet,
             RunEvent::Ended(at, run) if run.story.is_postponed && !entries[at].is_postponed() => {

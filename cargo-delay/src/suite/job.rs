@@ -46,6 +46,8 @@ pub(crate) struct Job {
     pub(crate) servers: Vec<NamedServer>,
     /// The `--server` options, which a replay needs again.
     pub(crate) server_flags: Vec<ServerAddress>,
+    /// The absolute paths of the setting `disposable-paths`.
+    pub(crate) disposable_paths: Vec<PathBuf>,
     /// The run prints or saves the details of each result.
     pub(crate) shows_details: bool,
     /// Reports also show the lines in the dependencies of dependencies.

@@ -118,6 +118,7 @@ fn tests_of(
             policy: UnchangedArgs::default().policy(denies_all, &[]),
             servers: Vec::new(),
             server_flags: Vec::new(),
+            disposable_paths: Vec::new(),
             shows_details: false,
             is_verbose: output.verbose,
             turn: None,

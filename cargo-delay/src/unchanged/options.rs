@@ -18,7 +18,7 @@ use std::time::Duration;
 const RUN_BUDGET: Duration = Duration::from_mins(5);
 
 impl ServerArgs {
-    /// Tells each unchanged test the servers that the flags and the file name.
+    /// Tells each unchanged test the servers that the flags and the file name, and its disposable paths.
     fn apply(&self, file: &SettingsFile<'_>, tests: &mut [Test]) {
         let directory = std::env::current_dir().unwrap_or_default();
         let flags: Vec<_> = self.addresses.iter().map(|address| address.clone().relative_to(&directory)).collect();
@@ -28,8 +28,11 @@ impl ServerArgs {
                 servers.push(NamedServer { address: address.clone(), reset: None, parallel: false });
             }
         }
-        for job in tests.iter_mut().filter_map(|test| test.unchanged.as_mut()) {
-            (job.servers, job.server_flags) = (servers.clone(), flags.clone());
+        for test in tests {
+            let paths = file.disposable_paths(test);
+            if let Some(job) = &mut test.unchanged {
+                (job.servers, job.server_flags, job.disposable_paths) = (servers.clone(), flags.clone(), paths);
+            }
         }
     }
 

@@ -26,8 +26,9 @@ use delay_sim::wire::{Fault, parse_fault};
 use serde::Deserialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs, io,
+    env, fs, io,
     num::NonZeroU64,
+    path::PathBuf,
 };
 
 /// From the workspace's directory, beside nextest's file.
@@ -71,6 +72,10 @@ pub(super) struct Entry {
     pub(super) race_requests: Option<bool>,
     /// With `true`, like `--check-memory`.
     check_memory: Option<bool>,
+    /// A list of files and directories that schedules may change in place, for example `["/tmp/cache", "~/.cache/app"]`. Their contents
+    /// can be lost. A relative path begins at the workspace.
+    #[serde(default)]
+    disposable_paths: Vec<DisposablePath>,
     /// A list of single findings that the search passes over, as their reports name them.
     #[serde(default)]
     pub(super) accept_findings: Vec<FindingName>,
@@ -141,6 +146,23 @@ impl TryFrom<String> for Faults {
 
     fn try_from(text: String) -> Result<Self, String> {
         text.split_terminator(',').map(parse_fault).collect::<Result<_, _>>().map(Self)
+    }
+}
+
+/// An entry of `disposable-paths`, with a leading `~` expanded.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "PathBuf")]
+struct DisposablePath(PathBuf);
+
+impl TryFrom<PathBuf> for DisposablePath {
+    type Error = &'static str;
+
+    fn try_from(path: PathBuf) -> Result<Self, Self::Error> {
+        match path.strip_prefix("~") {
+            Ok(below) => env::home_dir().map(|home| Self(home.join(below))).ok_or("the home directory is unknown"),
+            Err(_) if path.as_os_str().is_empty() => Err("expected a path; \".\" stands for the whole workspace"),
+            Err(_) => Ok(Self(path)),
+        }
     }
 }
 
@@ -259,6 +281,12 @@ impl<'a> SettingsFile<'a> {
     pub(super) fn servers(&self) -> Vec<NamedServer> {
         let root = self.workspace.root().as_std_path();
         self.servers.iter().cloned().map(|it| NamedServer { address: it.address.relative_to(root), ..it }).collect()
+    }
+
+    /// The absolute paths that the schedules of a `test` may change in place.
+    pub(super) fn disposable_paths(&self, test: &Test) -> Vec<PathBuf> {
+        let paths = self.of(test).into_iter().flat_map(|entry| &entry.disposable_paths);
+        paths.map(|path| self.workspace.root().as_std_path().join(&path.0)).collect()
     }
 
     fn matches(&self, entry: &Entry, test: &Test) -> bool {

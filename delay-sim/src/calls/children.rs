@@ -12,7 +12,10 @@ use crate::{
         real_time::Mark,
         snapshot,
     },
-    real::outside::children::{adopt_orphans, is_wait_over, stop},
+    real::{
+        guard,
+        outside::children::{adopt_orphans, is_wait_over, stop},
+    },
     scheduler::Wait,
     turns::Sim,
     wire::Fact,
@@ -24,6 +27,14 @@ use std::ptr;
 const WORK_PER_CHILD: u64 = 10_000;
 
 impl Sim {
+    /// Ends the execution unless the child that is about to start can be kept from changing the user's files.
+    pub(super) fn guard_children(&mut self) {
+        // A filter cannot be removed.
+        snapshot::spend();
+        guard::children::prepare();
+        self.end_if_refused();
+    }
+
     /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread. `id` has the child's id
     /// after a call that returns 0. It is null for `fork`, whose caller waits for the child's `exec`.
     ///
@@ -35,13 +46,15 @@ impl Sim {
             self.end(Fact::WantsRealPorts, "");
         }
         let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());
-        snapshot::spend();
         adopt_orphans();
         counter::release();
+        self.guard_children();
         self.outside.child_start = Some(Mark::new(self.scheduler.clock.now()));
         let (test, result) = (libc::getpid(), processors::on_all(call));
         if libc::getpid() != test {
             self.leave_for_good();
+            // The supervisor of child processes judges its calls.
+            guard::exempt_thread();
             return result;
         }
         let errno = errno();

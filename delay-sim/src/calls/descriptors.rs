@@ -7,7 +7,7 @@ use crate::{
         errno::{answer, fail},
         real_time::{nanoseconds, to_timespec},
     },
-    real::{descriptor, files::descriptor_path},
+    real::{descriptor, files::descriptor_path, guard},
     scheduler::{
         Scheduler,
         node_clock::{NodeClock, deadline_after},
@@ -53,6 +53,10 @@ impl Descriptor<'_> {
         }
     }
 
+    fn is_appending_to_file(&self) -> bool {
+        self.sim.scheduler.kernel.object(self.fd).is_none() && descriptor::flags(self.fd) & libc::O_APPEND != 0
+    }
+
     /// The program is about to change whether the descriptor blocks.
     fn changes_flags(&mut self) {
         let kernel = &mut self.sim.scheduler.kernel;
@@ -72,6 +76,10 @@ impl Descriptor<'_> {
             self.sim.files.uses_process_lock(self.sim.scheduler, fd);
         }
         if command == libc::F_SETFL {
+            let stops_appending = argument as i32 & libc::O_APPEND == 0 && self.is_appending_to_file();
+            if stops_appending && !guard::allows_overwriting(fd) {
+                return -1;
+            }
             self.changes_flags();
         }
         let result = fcntl::real(fd, command, argument);

@@ -3,19 +3,21 @@
 use super::{buffers, descriptors::Descriptor};
 use crate::{
     devices::{fault_points::Before, incident::Call},
-    journal::record::Target,
     machine::errno::{answer, errno, fail},
+    places::signatures::{Signature, flags_of_stream},
     real::{
         descriptor::{self, is_open},
         files::{At, Operation, Wording, descriptor_path, narrate_file_change, narrate_sync, resolve},
+        guard,
     },
-    turns::{Sim, files::journaled, incident::Faults},
+    turns::{Sim, incident::Faults},
     wire::Rule,
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
 use std::{
     ffi::CStr,
     path::{Path, PathBuf},
+    ptr,
 };
 
 /// `RWF_DSYNC` and `RWF_SYNC`, and `RWF_APPEND`.
@@ -43,15 +45,9 @@ impl Name<'_> {
             narrate_file_change(self.sim.scheduler);
         }
         self.sim.crash_point(Before::FileCall);
-        let open = |sim: &mut Sim| {
-            sim.files.open_file(sim.scheduler, &mut sim.devices.fault_points, name, flags, || {
-                openat64::real(directory, path, flags, mode)
-            })
-        };
-        if flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) == libc::O_RDONLY {
-            return open(self.sim);
-        }
-        journaled(self.sim, &Target::Contents(&resolve(name)), open)
+        self.sim.files.open_file(self.sim.scheduler, &mut self.sim.devices.fault_points, name, flags, || {
+            openat64::real(directory, path, flags, mode)
+        })
     }
 
     /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as Wording::RENAME.
@@ -68,13 +64,7 @@ impl Name<'_> {
         let name = self.name;
         self.sim.before_file_change(|| resolve(name));
         match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
-            Ok(()) => {
-                let names = [old, &[name]].concat();
-                let paths: Vec<PathBuf> = names.iter().map(|name| resolve(*name)).collect();
-                journaled(self.sim, &Target::Names(&paths), |sim| {
-                    sim.files.change_names(sim.scheduler, &names, wording, call)
-                })
-            }
+            Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), wording, call),
             Err(errno) => fail(errno),
         }
     }
@@ -89,15 +79,6 @@ impl Name<'_> {
     /// The path of each name is null or a C string.
     unsafe fn remove(&mut self, call: impl FnOnce() -> i32) -> i32 {
         self.change_directory(Operation::Remove, Wording::REMOVAL, &[], call)
-    }
-
-    /// Makes this name a hard link to the file at `target`. The journal saves that file, which can now be changed by this name.
-    ///
-    /// # Safety
-    /// The path of each name is null or a C string.
-    unsafe fn link(&mut self, target: At, call: impl FnOnce() -> i32) -> i32 {
-        journaled(self.sim, &Target::Contents(&resolve(target)), |_| 0);
-        self.create(call)
     }
 
     /// Moves the file at `from` to this name.
@@ -215,12 +196,7 @@ impl Descriptor<'_> {
         let is_synchronous =
             self.sim.devices.outages.disk_latency().is_some() && (flags | descriptor::flags(fd)) & libc::O_DSYNC != 0;
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
-        Faults::of(self.sim).on_disk(kind, |sim| {
-            let inode = if sim.files.journal.is_empty() { 0 } else { descriptor::status(fd).st_ino };
-            journaled(sim, &Target::Inode(inode), |sim| {
-                Descriptor { sim, fd }.record_write(offset, length, flags, call)
-            })
-        })
+        Faults::of(self.sim).on_disk(kind, |sim| Descriptor { sim, fd }.record_write(offset, length, flags, call))
     }
 
     /// Makes the `call` of [`Self::write_file`], and tells the simulated disk what has changed.
@@ -261,25 +237,24 @@ impl Descriptor<'_> {
     }
 }
 
-/// Makes a `call` that opens the file at `path` as a stream of libc.
+/// Makes a `call` that opens the file at `path` as a stream of libc. The call gets the path that the guard has chosen.
 ///
 /// # Safety
-/// `mode` is a C string, and `call` returns null or a stream.
+/// `path` is null or a C string, and `mode` is a C string.
 unsafe fn open_stream(
     sim: &mut Sim,
-    (function, path): (&str, &Path),
-    mode: *const c_char,
-    call: impl FnOnce() -> *mut libc::FILE,
+    function: &str,
+    (path, mode): (*const c_char, *const c_char),
+    call: impl FnOnce(*const c_char) -> *mut libc::FILE,
 ) -> *mut libc::FILE {
-    if !sim.files.opens_stream(sim.scheduler, function, mode) {
-        return call();
+    let flags = flags_of_stream(CStr::from_ptr(mode).to_bytes());
+    // libc writes to a stream without passing through the wrappers.
+    if flags != libc::O_RDONLY {
+        sim.files.is_not_modelled(sim.scheduler, &format!("`{function}` for writing"));
     }
-    let stream = journaled(sim, &Target::Contents(path), |_| call().expose_provenance());
-    let stream = std::ptr::with_exposed_provenance_mut::<libc::FILE>(stream);
-    if !stream.is_null() {
-        sim.files.journal.stop_watching(descriptor::status(libc::fileno(stream)).st_ino);
-    }
-    stream
+    let mut arguments = [path.expose_provenance(), flags as usize, 0, 0, 0, 0];
+    let Some(_paths) = guard::check(Signature::Open, &mut arguments) else { return ptr::null_mut() };
+    call(ptr::with_exposed_provenance(arguments[0]))
 }
 
 impl Sim {
@@ -296,13 +271,19 @@ impl Sim {
 
 /// As `wrap!`, for the calls that are steps only under [`Rule::AllFileCalls`]. Each call may have several names.
 macro_rules! wrap_under_rule {
-    ($(fn [$($name:ident),+] $parameters:tt -> $result:ty $body:block)*) => {
-        $($(wrap_under_rule!(@one $name $parameters -> $result $body);)+)*
+    ($(fn [$($name:ident),+] $parameters:tt -> $result:ty $(as $signature:ident)? $body:block)*) => {
+        $(wrap_under_rule!(@each [$($name)+] $parameters -> $result [$($signature)?] $body);)*
     };
-    (@one $name:ident($sim:ident $(, $argument:ident: $type:ty)*) -> $result:ty $body:block) => {
+    (@each [$($name:ident)+] $parameters:tt -> $result:ty [] $body:block) => {
+        $(wrap_under_rule!(@one $name $parameters -> $result $body);)+
+    };
+    (@each [$($name:ident)+] $parameters:tt -> $result:ty [$signature:ident] $body:block) => {
+        $(wrap_under_rule!(@one $name $parameters -> $result as $signature $body);)+
+    };
+    (@one $name:ident($sim:ident $(, $argument:ident: $type:ty)*) -> $result:ty $(as $signature:ident)? $body:block) => {
         wrap! {
             @kernel
-            fn $name($sim $(, $argument: $type)*) -> $result {
+            fn $name($sim $(, $argument: $type)*) -> $result $(as $signature)? {
                 if $sim.scheduler.follows(Rule::AllFileCalls) $body else { $name::real($($argument),*) }
             }
         }
@@ -310,16 +291,16 @@ macro_rules! wrap_under_rule {
 }
 
 wrap_under_rule! {
-    fn [openat](sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+    fn [openat](sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 as Openat {
         Name { sim, name: (directory, path) }.open(flags, mode)
     }
 
     // C code that is built with `_FORTIFY_SOURCE` calls these if it passes no mode.
-    fn [__open_2, __open64_2](sim, path: *const c_char, flags: i32) -> i32 {
+    fn [__open_2, __open64_2](sim, path: *const c_char, flags: i32) -> i32 as Open {
         Name { sim, name: (AT_FDCWD, path) }.open(flags, 0)
     }
 
-    fn [creat, creat64](sim, path: *const c_char, mode: u32) -> i32 {
+    fn [creat, creat64](sim, path: *const c_char, mode: u32) -> i32 as Creat {
         Name { sim, name: (AT_FDCWD, path) }.open(libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC, mode)
     }
 
@@ -343,43 +324,43 @@ wrap_under_rule! {
         Descriptor { sim, fd }.write_parts(&buffers::message(parts, count), (offset != -1).then_some(offset), flags)
     }
 
-    fn [ftruncate](sim, fd: i32, length: i64) -> i32 {
+    fn [ftruncate](sim, fd: i32, length: i64) -> i32 as Fchmod {
         sim.truncate(&descriptor_path(fd), length, || libc::ftruncate(fd, length))
     }
 
-    fn [truncate, truncate64](sim, path: *const c_char, length: i64) -> i32 {
+    fn [truncate, truncate64](sim, path: *const c_char, length: i64) -> i32 as Chmod {
         sim.truncate(&resolve((AT_FDCWD, path)), length, || libc::truncate(path, length))
     }
 
-    fn [fallocate, fallocate64](sim, fd: i32, mode: i32, offset: i64, length: i64) -> i32 {
+    fn [fallocate, fallocate64](sim, fd: i32, mode: i32, offset: i64, length: i64) -> i32 as Fchmod {
         Descriptor { sim, fd }.allocate(mode, offset, length, || libc::fallocate(fd, mode, offset, length))
     }
 
-    fn [posix_fallocate, posix_fallocate64](sim, fd: i32, offset: i64, length: i64) -> i32 {
+    fn [posix_fallocate, posix_fallocate64](sim, fd: i32, offset: i64, length: i64) -> i32 as Fchmod {
         Descriptor { sim, fd }.posix_allocate(offset, length)
     }
 
-    fn [renameat](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char) -> i32 {
+    fn [renameat](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char) -> i32 as Renameat {
         Name { sim, name: (directory, to) }.rename((base, from), || libc::renameat(base, from, directory, to))
     }
 
-    fn [renameat2](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char, flags: u32) -> i32 {
+    fn [renameat2](sim, base: i32, from: *const c_char, directory: i32, to: *const c_char, flags: u32) -> i32 as Renameat {
         Name { sim, name: (directory, to) }.rename((base, from), || renameat2::real(base, from, directory, to, flags))
     }
 
-    fn [mkdirat](sim, directory: i32, path: *const c_char, mode: u32) -> i32 {
+    fn [mkdirat](sim, directory: i32, path: *const c_char, mode: u32) -> i32 as Mkdirat {
         Name { sim, name: (directory, path) }.create(|| libc::mkdirat(directory, path, mode))
     }
 
-    fn [link](sim, target: *const c_char, path: *const c_char) -> i32 {
-        Name { sim, name: (AT_FDCWD, path) }.link((AT_FDCWD, target), || libc::link(target, path))
+    fn [link](sim, target: *const c_char, path: *const c_char) -> i32 as Link {
+        Name { sim, name: (AT_FDCWD, path) }.create(|| libc::link(target, path))
     }
 
-    fn [symlinkat](sim, target: *const c_char, directory: i32, path: *const c_char) -> i32 {
+    fn [symlinkat](sim, target: *const c_char, directory: i32, path: *const c_char) -> i32 as Symlinkat {
         Name { sim, name: (directory, path) }.create(|| libc::symlinkat(target, directory, path))
     }
 
-    fn [remove](sim, path: *const c_char) -> i32 {
+    fn [remove](sim, path: *const c_char) -> i32 as Unlink {
         Name { sim, name: (AT_FDCWD, path) }.remove(|| libc::remove(path))
     }
 
@@ -399,23 +380,23 @@ wrap_under_rule! {
 wrap! {
     @kernel
 
-    fn open64(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
+    fn open64(sim, path: *const c_char, flags: i32, mode: u32) -> i32 as Open {
         Name { sim, name: (AT_FDCWD, path) }.open(flags, mode)
     }
 
-    fn open(sim, path: *const c_char, flags: i32, mode: u32) -> i32 {
+    fn open(sim, path: *const c_char, flags: i32, mode: u32) -> i32 as Open {
         Name { sim, name: (AT_FDCWD, path) }.open(flags, mode)
     }
 
-    fn openat64(sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 {
+    fn openat64(sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 as Openat {
         Name { sim, name: (directory, path) }.open(flags, mode)
     }
 
-    fn unlinkat(sim, directory: i32, path: *const c_char, flags: i32) -> i32 {
+    fn unlinkat(sim, directory: i32, path: *const c_char, flags: i32) -> i32 as Unlinkat {
         Name { sim, name: (directory, path) }.remove(|| libc::unlinkat(directory, path, flags))
     }
 
-    fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 {
+    fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 as Statx {
         // std first asks with a null path whether the kernel has this call. An empty path stands for the open file `directory`.
         sim.before_looking_at_files(|| match path.as_ref() {
             None => PathBuf::new(),
@@ -425,19 +406,19 @@ wrap! {
         statx::real(directory, path, flags, mask, status)
     }
 
-    fn rename(sim, from: *const c_char, to: *const c_char) -> i32 {
+    fn rename(sim, from: *const c_char, to: *const c_char) -> i32 as Rename {
         Name { sim, name: (AT_FDCWD, to) }.rename((AT_FDCWD, from), || libc::rename(from, to))
     }
 
-    fn unlink(sim, path: *const c_char) -> i32 {
+    fn unlink(sim, path: *const c_char) -> i32 as Unlink {
         Name { sim, name: (AT_FDCWD, path) }.remove(|| libc::unlink(path))
     }
 
-    fn mkdir(sim, path: *const c_char, mode: u32) -> i32 {
+    fn mkdir(sim, path: *const c_char, mode: u32) -> i32 as Mkdir {
         Name { sim, name: (AT_FDCWD, path) }.create(|| libc::mkdir(path, mode))
     }
 
-    fn rmdir(sim, path: *const c_char) -> i32 {
+    fn rmdir(sim, path: *const c_char) -> i32 as Unlink {
         Name { sim, name: (AT_FDCWD, path) }.remove(|| libc::rmdir(path))
     }
 
@@ -446,26 +427,17 @@ wrap! {
         lseek64::real(fd, offset, from)
     }
 
-    fn chmod(sim, path: *const c_char, mode: u32) -> i32 {
+    fn chmod(sim, path: *const c_char, mode: u32) -> i32 as Chmod {
         sim.before_file_change(|| resolve((AT_FDCWD, path)));
-        journaled(sim, &Target::Contents(&resolve((AT_FDCWD, path))), |_| libc::chmod(path, mode))
+        chmod::real(path, mode)
     }
 
-    fn fchmod(sim, fd: i32, mode: u32) -> i32 {
+    fn fchmod(sim, fd: i32, mode: u32) -> i32 as Fchmod {
         sim.before_file_change(|| descriptor_path(fd));
-        journaled(sim, &Target::Contents(&descriptor_path(fd)), |_| libc::fchmod(fd, mode))
+        fchmod::real(fd, mode)
     }
 
-    // These two are no steps. The journal has to see them, or the new time would look like a write of another process.
-    fn futimens(sim, fd: i32, times: *const libc::timespec) -> i32 {
-        journaled(sim, &Target::Contents(&descriptor_path(fd)), |_| futimens::real(fd, times))
-    }
-
-    fn utimensat(sim, directory: i32, path: *const c_char, times: *const libc::timespec, flags: i32) -> i32 {
-        journaled(sim, &Target::Contents(&resolve((directory, path))), |_| utimensat::real(directory, path, times, flags))
-    }
-
-    fn opendir(sim, path: *const c_char) -> *mut libc::DIR {
+    fn opendir(sim, path: *const c_char) -> *mut libc::DIR as Stat {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         libc::opendir(path)
     }
@@ -482,19 +454,19 @@ wrap! {
         Descriptor { sim, fd }.read_at(|| libc::pread64(fd, buffer, length, offset))
     }
 
-    fn ftruncate64(sim, fd: i32, length: i64) -> i32 {
+    fn ftruncate64(sim, fd: i32, length: i64) -> i32 as Fchmod {
         sim.truncate(&descriptor_path(fd), length, || libc::ftruncate64(fd, length))
     }
 
-    fn linkat(sim, base: i32, target: *const c_char, directory: i32, path: *const c_char, flags: i32) -> i32 {
-        Name { sim, name: (directory, path) }.link((base, target), || libc::linkat(base, target, directory, path, flags))
+    fn linkat(sim, base: i32, target: *const c_char, directory: i32, path: *const c_char, flags: i32) -> i32 as Linkat {
+        Name { sim, name: (directory, path) }.create(|| libc::linkat(base, target, directory, path, flags))
     }
 
-    fn symlink(sim, target: *const c_char, path: *const c_char) -> i32 {
+    fn symlink(sim, target: *const c_char, path: *const c_char) -> i32 as Symlink {
         Name { sim, name: (AT_FDCWD, path) }.create(|| libc::symlink(target, path))
     }
 
-    fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize {
+    fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize as Lstat {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         libc::readlink(path, buffer, length)
     }
@@ -508,19 +480,23 @@ wrap! {
     }
 
     fn fopen(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        open_stream(sim, ("fopen", &resolve((AT_FDCWD, path))), mode, || fopen::real(path, mode))
+        open_stream(sim, "fopen", (path, mode), |path| fopen::real(path, mode))
     }
 
     fn fopen64(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        open_stream(sim, ("fopen", &resolve((AT_FDCWD, path))), mode, || fopen64::real(path, mode))
+        open_stream(sim, "fopen", (path, mode), |path| fopen64::real(path, mode))
     }
 
     fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
-        open_stream(sim, ("fdopen", &descriptor_path(fd)), mode, || fdopen::real(fd, mode))
+        open_stream(sim, "fdopen", (ptr::null(), mode), |_| fdopen::real(fd, mode))
     }
 
     fn freopen(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
-        open_stream(sim, ("freopen", &resolve((AT_FDCWD, path))), mode, || freopen::real(path, mode, stream))
+        open_stream(sim, "freopen", (path, mode), |path| freopen::real(path, mode, stream))
+    }
+
+    fn freopen64(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
+        open_stream(sim, "freopen", (path, mode), |path| freopen64::real(path, mode, stream))
     }
 
     fn aio_write(sim, request: *mut c_void) -> i32 {

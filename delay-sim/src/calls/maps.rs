@@ -3,7 +3,7 @@
 use crate::{
     devices::incident::Call,
     machine::errno::answer,
-    real::{descriptor, files::regular_file},
+    real::{descriptor, files::regular_file, guard},
     turns::{Sim, incident::Faults},
     wire::Rule,
 };
@@ -22,8 +22,9 @@ impl Sim {
         let is_shared = flags & libc::MAP_SHARED != 0;
         // `mprotect` can make the map writable later, so only the mode of the file counts.
         let is_writable = || descriptor::flags(fd) & libc::O_ACCMODE == libc::O_RDWR;
-        if is_shared && !self.files.journal.is_empty() && is_writable() {
-            self.files.journal.stop_watching(descriptor::status(fd).st_ino);
+        // A file that was opened for appending can be overwritten through its map.
+        if is_shared && is_writable() && !guard::allows_overwriting(fd) {
+            return address;
         }
         if !is_shared || regular_file(fd).is_none() || !self.scheduler.follows(Rule::PowerCuts) || !is_writable() {
             return address;

@@ -9,7 +9,8 @@
 //!
 //! # Adding a function
 //! 1. Define it in a `wrap!` block of the file for its subject. The body runs inside a simulation, and gets the `Sim` and
-//!    libc's arguments. `NAME::real` is libc's own function.
+//!    libc's arguments. `NAME::real` is libc's own function. A function that takes a path names its `Signature` after `as`, so that
+//!    the guard of the user's files sees the call.
 //! 2. Take a step first if another process could tell when the call happens. Never block in the real kernel.
 //!
 //!    | the call | use |
@@ -50,6 +51,7 @@ mod io;
 mod locks;
 mod lookups;
 mod maps;
+mod paths;
 mod process;
 mod readiness;
 mod repeatable;

@@ -5,21 +5,19 @@ use super::{confined, descriptors::Descriptor};
 use crate::{
     access::Address,
     devices::incident::Call,
-    journal::record::Target,
     kernel::{Answer, Endpoint, Object, Socket},
     machine::errno::{answer, fail},
     real::{
         address,
         descriptor::{self, at_once, is_blocking, is_ready},
     },
-    turns::{Sim, files::journaled, incident::Faults},
+    turns::{Sim, incident::Faults},
     wire::{Disruption, Fact, Fault, Site},
 };
 use libc::{c_void, sockaddr};
 use std::{
     mem,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    path::Path,
     slice,
 };
 
@@ -204,12 +202,10 @@ wrap! {
         sim.scheduler.kernel.open(socket::real(family, kind, protocol), Object::Socket(socket))
     }
 
-    fn bind(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 {
+    fn bind(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 as Bind {
         sim.before_socket_use();
         let Some(socket) = Descriptor { sim, fd }.addressed(to) else {
-            // The name of an abstract socket is no path, and binding it creates no file.
-            let file = address::read_unix(to, size).filter(|name| !name.starts_with('@')).map(|name| Path::new(".").join(name));
-            let result = journaled(sim, &Target::Names(file.as_slice()), |_| bind::real(fd, to, size));
+            let result = bind::real(fd, to, size);
             if result == 0 { sim.outside.binds_unix(sim.scheduler, fd); }
             return result;
         };
@@ -225,7 +221,7 @@ wrap! {
         answer(sim.scheduler.kernel_now().listen(socket, backlog).map(|()| 0))
     }
 
-    fn connect(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 {
+    fn connect(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 as Connect {
         let site = sim.before_socket_use();
         let Some(socket) = Descriptor { sim, fd }.addressed(to) else { return Descriptor { sim, fd }.connect_to_real(to, size) };
         answer(Descriptor { sim, fd }.connect(socket, to, size, site).map(|()| 0))

@@ -3,13 +3,13 @@
 use super::{descriptors, files, io, locks::Word, maps, readiness, repeatable, sockets, threads};
 use crate::{
     machine::errno::fail,
-    real::descriptor,
+    places::signatures::{self, Arguments, SYS_RENAMEAT, Signature},
+    real::{descriptor, guard},
     wire::{Rule, Settings},
 };
 use libc::{c_long, c_void};
 
-// AArch64 has these system calls too, but not every version of the crate libc has their numbers there.
-const SYS_RENAMEAT: c_long = if cfg!(target_arch = "x86_64") { 264 } else { 38 };
+// AArch64 has this system call too, but not every version of the crate libc has its number there.
 const SYS_SENDFILE: c_long = if cfg!(target_arch = "x86_64") { 40 } else { 71 };
 
 /// What the function behind a system call returns.
@@ -87,6 +87,30 @@ const NOT_MODELLED: [(c_long, &str); 4] = [
     (libc::SYS_pwritev2, "`pwritev2` by its number"),
 ];
 
+/// Makes a system call, unless the guard refuses it.
+///
+/// # Safety
+/// The `arguments` are valid for the system call with this `number`.
+pub(super) unsafe fn guarded_system_call(number: c_long, mut arguments: Arguments) -> c_long {
+    let checked = signatures::of_system_call(number).map(|signature| guard::check(signature, &mut arguments));
+    let [a1, a2, a3, a4, a5, a6] = arguments;
+    if matches!(checked, Some(None)) { -1 } else { syscall::real(number, a1, a2, a3, a4, a5, a6) }
+}
+
+/// `openat2`. Its options can forbid the absolute path of a redirected call, so it fails like on an older kernel if there is a copy.
+///
+/// # Safety
+/// The `arguments` are valid for that call.
+unsafe fn open_with_options(arguments: Arguments) -> c_long {
+    let [directory, path, options, ..] = arguments;
+    // The flags are the first field of the options.
+    let flags = std::ptr::with_exposed_provenance::<usize>(options).as_ref().copied().unwrap_or(0);
+    if guard::check(Signature::Openat, &mut [directory, path, flags, 0, 0, 0]).is_none() {
+        return -1;
+    }
+    if guard::redirects() { fail(libc::ENOSYS) } else { guarded_system_call(libc::SYS_openat2, arguments) }
+}
+
 wrap! {
     fn syscall(sim, number: c_long, a1: usize, a2: usize, a3: usize, a4: usize, a5: usize, a6: usize) -> c_long {
         if let Some((_, call)) = NOT_MODELLED.iter().find(|(known, _)| *known == number) {
@@ -113,7 +137,8 @@ wrap! {
             }
             // Callers of these have a way for older kernels.
             libc::SYS_io_uring_setup | libc::SYS_epoll_pwait2 | libc::SYS_clone3 => fail(libc::ENOSYS),
-            _ => syscall::real(number, a1, a2, a3, a4, a5, a6),
+            libc::SYS_openat2 => open_with_options([a1, a2, a3, a4, a5, a6]),
+            _ => guarded_system_call(number, [a1, a2, a3, a4, a5, a6]),
         }
     }
 

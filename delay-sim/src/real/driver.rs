@@ -1,5 +1,6 @@
 //! The answers to cargo-delay.
 
+use super::guard;
 use crate::{
     devices::Devices,
     machine::samples,
@@ -13,6 +14,8 @@ use std::{
     os::fd::AsFd as _,
     sync::OnceLock,
 };
+
+const EARLY_ENDS: [Fact; 5] = [Fact::Deadlock, Fact::Cut, Fact::Unsupported, Fact::WantsCopy, Fact::EndangersFiles];
 
 static REPLIES: OnceLock<File> = OnceLock::new();
 
@@ -37,15 +40,14 @@ pub(crate) fn tell(fact: Fact, text: &str) {
 /// Answers the request. Under a debugger, stops there if the execution has ended early.
 pub(crate) fn reply(scheduler: &mut Scheduler, devices: &mut Devices) {
     let Some(file) = REPLIES.get() else {
-        if let Some((fact, text)) =
-            scheduler.facts.iter().find(|(fact, _)| [Fact::Deadlock, Fact::Cut, Fact::Unsupported].contains(fact))
-        {
+        if let Some((fact, text)) = scheduler.facts.iter().find(|(fact, _)| EARLY_ENDS.contains(fact)) {
             eprintln!("the schedule ends here: {fact} {text}");
             // SAFETY: it has no preconditions.
             unsafe { libc::raise(libc::SIGTRAP) };
         }
         return;
     };
+    guard::facts().for_each(|fact| scheduler.facts.learn(fact, ""));
     if scheduler.limits.is_profiled {
         scheduler.facts.learn(Fact::Samples, &samples::all().to_string());
     }

@@ -15,9 +15,9 @@ use crate::{
     access::{ACCESS_ENV, Access, CONFINED_ENV},
     calls::{allocator, confined, wrap},
     history::labels::Functions,
-    journal::{JOURNAL_ENV, record::Directories},
     machine::{frames, gates, heap, processors, snapshot},
-    real::{driver, files::JOURNAL_DIRECTORIES},
+    places::{PLACES_ENV, Places},
+    real::{driver, guard},
     scheduler::Scheduler,
     turns::Sim,
     wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
@@ -115,7 +115,11 @@ fn access() -> Access {
 /// # Safety
 /// The caller is the main thread, before `main`.
 unsafe fn serve(map: &OsStr) -> io::Result<()> {
-    if let Some(refusal_file) = env::var_os(CONFINED_ENV) {
+    let refusal_file = env::var_os(CONFINED_ENV);
+    if let Some(file) = env::var_os(PLACES_ENV) {
+        guard::install(Places::parse(&fs::read(file)?).ok_or(io::ErrorKind::InvalidData)?, refusal_file.is_some());
+    }
+    if let Some(refusal_file) = refusal_file {
         confined::begin(access(), refusal_file.into());
         return Ok(());
     }
@@ -126,13 +130,11 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     libc::mallopt(libc::M_ARENA_MAX, 1);
     signals::catch();
     if let Ok(request) = env::var(REQUEST_ENV) {
+        guard::enter_copy()?;
         return parse(&request)
             .map(|(schedule, limits)| Sim::start(Scheduler::new(schedule, limits, functions), access()));
     }
     let output = env::var_os(OUTPUT_ENV).unwrap_or_default();
-    if let Some(journal) = env::var_os(JOURNAL_ENV) {
-        JOURNAL_DIRECTORIES.get_or_init(|| Directories { journal: journal.into(), temporary: env::temp_dir() });
-    }
     let replies = driver::connect()?;
     // This stays open for the next execution.
     let requests = &*Box::leak(Box::new(File::from(io::stdin().as_fd().try_clone_to_owned()?)));
@@ -192,6 +194,7 @@ unsafe fn begin(scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
         snapshot::use_huge_pages();
     }
     drop(output);
+    guard::enter_copy()?;
     if !gates::are_coroutines() {
         processors::bind_to_one();
     }

@@ -146,7 +146,6 @@ impl Sim {
     }
 
     pub(super) fn after_restoring(&mut self, result: io::Result<()>) {
-        self.files.journal.accept_all_changes();
         self.or_end(result);
         self.files.reread_mappings(self.scheduler);
     }

@@ -4,33 +4,14 @@ use super::{Sim, incident::Faults};
 use crate::{
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
-    journal::record::Target,
-    machine::{
-        errno::{errno, fail, set_errno},
-        frames,
-    },
+    machine::{errno::fail, frames},
     real::files::{Operation, Wording, descriptor_path, narrate_file, narrate_file_change, narrate_sync},
-    wire::{FILES, Fact, Fault, Kind, Site},
+    wire::{FILES, Fault, Kind, Site},
 };
 use std::{
-    cell::LazyCell,
     ops::Range,
     path::{Path, PathBuf},
 };
-
-/// Makes a `call` that may change the `target`, and records that change in the journal. A negative result stands for an error.
-pub(crate) fn journaled<T: Default + PartialOrd>(
-    sim: &mut Sim,
-    target: &Target<'_>,
-    call: impl FnOnce(&mut Sim) -> T,
-) -> T {
-    let (before, change) = (errno(), sim.files.journal.begin(target));
-    set_errno(before);
-    let (result, errno) = (call(sim), errno());
-    sim.files.journal.end(change, result >= T::default());
-    set_errno(errno);
-    result
-}
 
 impl Sim {
     /// The step before a call on the file at `path`. One address stands for all files, so any two such calls conflict.
@@ -38,11 +19,7 @@ impl Sim {
         self.scheduler.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.scheduler.me().is_at_file_call = false;
-        let path = LazyCell::new(path);
-        narrate_file(self.scheduler, || (*path).clone());
-        if let Some(leftover) = self.files.journal.leftover_at(|| (*path).clone()) {
-            self.scheduler.facts.learn(Fact::UsesLeftover, &leftover.display().to_string().replace('\n', " "));
-        }
+        narrate_file(self.scheduler, path);
         self.touch(FILES, Use::Write);
     }
 
@@ -100,9 +77,7 @@ impl Sim {
     ) -> i32 {
         self.before_file_change(|| path.to_owned());
         match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
-            Ok(()) => journaled(self, &Target::Contents(path), |sim| {
-                sim.files.change_contents(sim.scheduler, path, bytes, wording, call)
-            }),
+            Ok(()) => self.files.change_contents(self.scheduler, path, bytes, wording, call),
             Err(errno) => fail(errno),
         }
     }

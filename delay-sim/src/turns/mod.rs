@@ -29,7 +29,7 @@ use crate::{
         gates::Gate,
     },
     memory::Memory,
-    real::{driver, epochs::Epochs, files::Files, output::Output, outside::Outside},
+    real::{driver, epochs::Epochs, files::Files, guard, output::Output, outside::Outside},
     scheduler::{Scheduler, ShortTurn},
     wire::Fact,
 };
@@ -205,6 +205,14 @@ impl Sim {
     /// Ends the execution at something that is not simulated.
     pub(crate) fn refuse(&mut self, call: &str) -> ! {
         self.end(Fact::Unsupported, &format!("it calls {call}, which is not simulated"))
+    }
+
+    /// Ends the execution if the guard of the user's files has refused a call.
+    #[inline]
+    pub(crate) fn end_if_refused(&mut self) {
+        if let Some((fact, text)) = guard::refusal() {
+            self.end(*fact, text);
+        }
     }
 
     /// Ends the execution with a last `fact`.

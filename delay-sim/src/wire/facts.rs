@@ -128,11 +128,15 @@ named! {
         OutOfMemory = "out-of-memory",
         /// With an [`Evaluation`] and a tab for each `sometimes!` line that it has evaluated.
         Conditions = "conditions",
-        /// It may have changed a file outside `TMPDIR`, or has bound a Unix socket, so two executions cannot run at once. Only
-        /// [`Draw::Measure`](super::Draw::Measure) looks at every path.
+        /// The execution has changed a file that other executions can see, or has bound a Unix socket. So two cannot run at once.
         SharesFiles = "shares-files",
-        /// It has used this path, which an earlier execution of the run has changed and which could not be restored.
-        UsesLeftover = "uses-leftover",
+        /// The execution has ended before a change to a path of the workspace that has no private copy. The text is that path, from
+        /// [`encode_path`](crate::places::encode_path).
+        WantsCopy = "wants-copy",
+        /// The execution has ended because going on would endanger the user's files. The text is the reason for the result.
+        EndangersFiles = "endangers-files",
+        /// The execution has appended to a copy of one of the user's files. See [`Places::may_append`](crate::places::Places).
+        RehearsesAppend = "rehearses-append",
         /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
         /// numbers of the files that the process has in use, separated by spaces.
         KeepsStart = "keeps-start",

@@ -3,6 +3,7 @@
 //! A schedule repeats, so stepping reads an execution that has run already. Only a debugger gets a live one.
 
 use super::{
+    connection,
     server::{self, print_output},
     session::Session,
 };
@@ -11,6 +12,7 @@ use delay_driver::execution::Execution;
 use delay_formats::{event::Event, protocol::ReplayOutcome};
 use delay_sim::{
     access::ACCESS_ENV,
+    places::PLACES_ENV,
     wire::{Kind, Limits, REQUEST_ENV, Schedule},
 };
 use std::{
@@ -61,11 +63,13 @@ impl Session {
     }
 
     fn debug(&mut self, debugger: &[String], schedule: &Schedule, stop: u32) -> io::Result<ExitCode> {
-        let (temporary, limits) =
-            (tempfile::tempdir()?, Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) });
+        let (temporary, limits) = (
+            connection::temporary_directory(&self.driver.runner.scratch)?,
+            Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) },
+        );
         let mut command = server::simulated(self.job, &self.job.binary, debugger);
         command.env("TMPDIR", temporary.path());
-        command.env(ACCESS_ENV, &self.driver.runner.gateway.file);
+        command.env(ACCESS_ENV, &self.driver.runner.gateway.file).env(PLACES_ENV, &self.driver.runner.files.file);
         self.driver.runner.prepare_servers(true)?;
         if stop > 0 {
             eprintln!(

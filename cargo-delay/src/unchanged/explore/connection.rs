@@ -1,17 +1,13 @@
 //! The pipes to a test binary that runs schedules, and the temporary directory of those schedules.
 
-use super::{checkout::Checkout, saved_directory::SavedDirectory};
-use crate::run::user_files::{Journal, Journals};
+use super::saved_directory::SavedDirectory;
 use delay_driver::execution::Execution;
-use delay_sim::{
-    journal::JOURNAL_ENV,
-    wire::{Fact, Limits, OUTPUT_ENV, Schedule},
-};
+use delay_sim::wire::{Fact, Limits, OUTPUT_ENV, Schedule};
 use std::{
     fs,
     io::{self, BufReader, Write as _},
     path::{Path, PathBuf},
-    process::{self, Child, ChildStdin, ChildStdout, Command, Stdio},
+    process::{Child, ChildStdin, ChildStdout, Command, Stdio},
 };
 use tempfile::TempDir;
 
@@ -31,16 +27,7 @@ pub(super) struct Connection {
     /// The test's `TMPDIR`.
     temporary: TempDir,
     start: Option<Start>,
-    may_keep_starts: bool,
-    journal: Journal,
-    pub(super) checkout: Checkout,
-}
-
-/// Undoes the changes that are still in the journal: those of a schedule whose process has died, or those of a [`Start`].
-impl Drop for Connection {
-    fn drop(&mut self) {
-        self.journal.undo(|_| true);
-    }
+    pub(super) may_keep_starts: bool,
 }
 
 /// Whether an execution has failed. Running out of real time or memory does not count.
@@ -48,16 +35,6 @@ fn has_failed(execution: &Execution) -> bool {
     let has_any = |facts: &[Fact]| facts.iter().any(|fact| execution.has(*fact));
     !has_any(&[Fact::TimedOut, Fact::OutOfMemory])
         && (execution.status != 0 || has_any(&[Fact::Deadlock, Fact::Cut, Fact::UnjoinedPanic, Fact::Unsupported]))
-}
-
-/// Leaves a failure undecided if it may be due to a file that an earlier schedule has left behind.
-fn excuse_leftover(execution: &mut Execution) {
-    if let Some(path) = execution.facts.get(&Fact::UsesLeftover).filter(|_| has_failed(execution)) {
-        let why = format!(
-            "it fails after using {path}, which an earlier schedule has changed and which could not be restored"
-        );
-        execution.facts.entry(Fact::Unsupported).or_insert(why);
-    }
 }
 
 /// A new directory for [`Connection::open`]. All have names of one length, so that executions have the same addresses.
@@ -72,8 +49,8 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub(super) fn start(command: &mut Command, temporary: TempDir, checkout: Checkout) -> io::Result<Self> {
-        Connection::open(command, temporary, checkout).map(|(child, connection)| Self { child, connection })
+    pub(super) fn start(command: &mut Command, temporary: TempDir) -> io::Result<Self> {
+        Connection::open(command, temporary).map(|(child, connection)| Self { child, connection })
     }
 
     /// As [`Connection::ask`], but a missing answer is an error. `runner` is what cargo starts the binary with.
@@ -97,25 +74,14 @@ impl Drop for Process {
 
 impl Connection {
     /// Starts the test binary, which stops before its `main`. The caller has to end the child.
-    pub(super) fn open(command: &mut Command, temporary: TempDir, checkout: Checkout) -> io::Result<(Child, Self)> {
+    pub(super) fn open(command: &mut Command, temporary: TempDir) -> io::Result<(Child, Self)> {
         let output = temporary.path().with_extension("output");
-        let journals = Journals::of(&temporary.path().with_file_name(""), process::id());
-        let journal = journals.journal(temporary.path().file_name().unwrap_or_default());
-        command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output).env(JOURNAL_ENV, &journal.0);
+        command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
         Ok((
             child,
-            Self {
-                requests,
-                replies: BufReader::new(replies),
-                output,
-                temporary,
-                start: None,
-                may_keep_starts: true,
-                journal,
-                checkout,
-            },
+            Self { requests, replies: BufReader::new(replies), output, temporary, start: None, may_keep_starts: true },
         ))
     }
 
@@ -133,13 +99,6 @@ impl Connection {
                 self.may_keep_starts = false;
             }
         }
-        if let Some(execution) = &mut execution {
-            // While a started cluster is kept, later incidents need its files. So nothing is undone until that start is given up.
-            if self.start.is_none() {
-                self.checkout.settle(&self.journal, schedule, execution);
-            }
-            excuse_leftover(execution);
-        }
         Ok(execution)
     }
 
@@ -153,7 +112,6 @@ impl Connection {
         // execution, from which a report is written, independent of earlier executions.
         if self.start.take().is_some() || limits.is_narrated {
             self.send("\n")?;
-            self.journal.undo(|_| true);
         }
         self.empty_directory()?;
         let execution = self.send(&schedule.request(limits))?;

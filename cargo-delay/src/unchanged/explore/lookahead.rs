@@ -3,10 +3,7 @@
 //! The search still takes one result after another, so the number of cores changes only its speed. A schedule that fails here is
 //! run again in the test's own process, with no other beside it.
 
-use super::{
-    checkout::Checkout,
-    connection::{self, Connection},
-};
+use super::connection::{self, Connection};
 use crate::run::idle_cores::{self, Core};
 use delay_driver::execution::Execution;
 use delay_sim::wire::{Fact, Limits, Schedule};
@@ -32,9 +29,18 @@ const CLAIM_EVERY: Duration = Duration::from_millis(20);
 /// A test has at most one worker for this much of its memory. Half of that memory is for the workers' executions.
 const BYTES_PER_WORKER: u64 = 128 << 20;
 
-/// An execution with one of these facts has failed, depends on the limits of its worker, or needs the test's servers.
-const RUNS_AGAIN: [Fact; 6] =
-    [Fact::Deadlock, Fact::UnjoinedPanic, Fact::Unsupported, Fact::TimedOut, Fact::WantsServer, Fact::WantsRealPorts];
+/// An execution with one of these facts has failed, depends on the limits of its worker, or needs the test's servers or files.
+const RUNS_AGAIN: [Fact; 9] = [
+    Fact::Deadlock,
+    Fact::UnjoinedPanic,
+    Fact::Unsupported,
+    Fact::TimedOut,
+    Fact::WantsServer,
+    Fact::WantsRealPorts,
+    Fact::WantsCopy,
+    Fact::EndangersFiles,
+    Fact::RehearsesAppend,
+];
 
 /// Schedules that share their start, each with its limits and the channel for its result. One worker runs them all.
 type Order = Vec<(Schedule, Limits, Sender<Execution>)>;
@@ -52,17 +58,16 @@ struct Workers {
 
 impl Workers {
     /// Starts the first worker, which uses the test's own core.
-    fn start(command: &mut Command, scratch: &Path, checkout: &Checkout) -> io::Result<Self> {
+    fn start(command: &mut Command, scratch: &Path) -> io::Result<Self> {
         let ((orders, queue), (running, cores, pending)) = (mpsc::channel(), Default::default());
         let queue = Arc::new(Mutex::new(queue));
         let mut workers = Self { orders: Some(orders), queue: Arc::downgrade(&queue), running, cores, pending };
-        workers.add(command, scratch, checkout).map(|()| workers)
+        workers.add(command, scratch).map(|()| workers)
     }
 
-    fn add(&mut self, command: &mut Command, scratch: &Path, checkout: &Checkout) -> io::Result<()> {
+    fn add(&mut self, command: &mut Command, scratch: &Path) -> io::Result<()> {
         let queue = self.queue.upgrade().ok_or(io::ErrorKind::BrokenPipe)?;
-        let (child, mut connection) =
-            Connection::open(command, connection::temporary_directory(scratch)?, checkout.clone())?;
+        let (child, mut connection) = Connection::open(command, connection::temporary_directory(scratch)?)?;
         let work = move || {
             loop {
                 let order = queue.lock().ok()?.recv().ok()?;
@@ -90,7 +95,6 @@ impl Drop for Workers {
 pub(super) struct Lookahead {
     command: Command,
     scratch: PathBuf,
-    checkout: Checkout,
     workers: Option<Workers>,
     /// When to look for another idle core. `None` after the machine has had no room for a worker.
     next_claim: Option<Instant>,
@@ -98,18 +102,18 @@ pub(super) struct Lookahead {
 
 impl Lookahead {
     /// `command` starts the test binary in the simulator. `scratch` is the temporary directory of the run.
-    pub(super) fn new(command: Command, scratch: &Path, checkout: Checkout) -> Self {
-        Self { command, scratch: scratch.to_owned(), checkout, workers: None, next_claim: Some(Instant::now()) }
+    pub(super) fn new(command: Command, scratch: &Path) -> Self {
+        Self { command, scratch: scratch.to_owned(), workers: None, next_claim: Some(Instant::now()) }
     }
 
     fn claim_core(&mut self) -> io::Result<()> {
-        let Self { command, scratch, checkout, workers, .. } = self;
+        let Self { command, scratch, workers, .. } = self;
         let Some(core) = idle_cores::claim(scratch) else { return Ok(()) };
         let workers = match workers {
             Some(workers) => workers,
-            None => workers.insert(Workers::start(command, scratch, checkout)?),
+            None => workers.insert(Workers::start(command, scratch)?),
         };
-        workers.add(command, scratch, checkout).map(|()| workers.cores.push(core))
+        workers.add(command, scratch).map(|()| workers.cores.push(core))
     }
 
     /// Orders the `upcoming` schedules, if a core is idle. All processes of the test together may have this much `memory`.
@@ -165,7 +169,7 @@ mod tests {
         command.args(["-c", script]);
         idle_cores::offer(scratch.path(), 0..idle);
         let (mut lookahead, limits) =
-            (Lookahead::new(command, scratch.path(), Checkout::default()), Budget::default().limits(Duration::MAX));
+            (Lookahead::new(command, scratch.path()), Budget::default().limits(Duration::MAX));
         let schedule = |seed| Schedule::new(Settings::new(Vec::new(), Vec::new()), seed, Vec::new());
         let is_answered = |&seed: &u64| {
             lookahead.begin(&|ahead| schedule(seed + ahead), limits, memory);

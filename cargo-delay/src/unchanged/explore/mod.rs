@@ -5,7 +5,6 @@
 mod attach;
 mod attributes;
 mod budget;
-mod checkout;
 mod connection;
 mod excused;
 mod fast_build;
@@ -15,6 +14,7 @@ mod incident;
 mod lazy_names;
 mod lookahead;
 mod pasted_test;
+mod plain_run;
 mod profile;
 mod saved_directory;
 mod saved_incident;
@@ -25,6 +25,7 @@ mod story;
 mod symptom;
 mod traces;
 mod triage;
+mod user_files;
 mod verdict;
 
 use crate::suite::job::Job;
@@ -77,7 +78,9 @@ fn serve(job: &'static Job, emitter: &'static Emitter) -> io::Result<(Ended, Pro
     let ended = match command {
         Command::Replay { trace } => session.replay(trace.as_ref()),
         Command::Follow { trace, to } => session.follow(trace.as_ref(), to.as_ref()),
-        Command::Test | Command::Reach | Command::Check { .. } => session.test(),
+        Command::Test | Command::Reach | Command::Check { .. } => {
+            session.test().and_then(|it| session.write_outputs(it))
+        }
     };
     let ended = match ended {
         Err(error) if error.kind() == io::ErrorKind::Interrupted => session.inconclusive(&error.to_string()),

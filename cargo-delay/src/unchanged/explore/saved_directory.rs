@@ -36,6 +36,10 @@ fn identity(metadata: &Metadata) -> (u64, u64) {
 
 /// All that is below `directory`, without following links.
 fn list(directory: &Path, found: &mut BTreeMap<PathBuf, Metadata>) -> io::Result<()> {
+    // The test may have replaced its `TMPDIR` by a link to the user's files.
+    if directory.is_symlink() {
+        return Err(io::ErrorKind::NotADirectory.into());
+    }
     for entry in fs::read_dir(directory)? {
         let (path, metadata) = entry.and_then(|it| Ok((it.path(), it.metadata()?)))?;
         if metadata.is_dir() {

@@ -1,7 +1,6 @@
 //! Has the test binary run one schedule after another.
 
 use super::{
-    checkout::Checkout,
     connection,
     connection::Process,
     fast_build::{Comparison, FastBuild},
@@ -10,31 +9,26 @@ use super::{
     lookahead::Lookahead,
     sharing,
     symptom::symptom,
+    user_files::{Holder, Next, UserFiles, WorkspaceLock},
 };
-use crate::{
-    run::{family::Family, outcome::is_sigkill},
-    suite::job::{JOB_ENV, Job},
-};
+use crate::suite::job::{JOB_ENV, Job};
 use delay_binaries::constants::Constants;
 use delay_driver::{
     driver::Runner,
-    execution::{Execution, Failure, out_of_memory},
+    execution::{Execution, Failure},
 };
-use delay_formats::{
-    memory::KILLED,
-    protocol::{EVENTS_ENV, Emitter, Event, Failing, Progress, REQUEST_ENV, Terms},
-};
+use delay_formats::protocol::{EVENTS_ENV, Emitter, Event, Failing, Progress, REQUEST_ENV, Terms};
 use delay_sim::{
-    access::{ACCESS_ENV, CONFINED_ENV},
+    access::ACCESS_ENV,
+    places::PLACES_ENV,
     wire::{Database, Fact, Limits, MAP_ENV, NODES_ENV, Schedule},
 };
 use std::{
     fs::{self, File},
     io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Command,
     slice::SliceIndex,
-    thread,
     time::{Duration, Instant},
 };
 
@@ -60,12 +54,16 @@ pub(super) struct Server {
     /// How an incident has differed between the two builds, if one has.
     pub(super) difference: Option<Comparison>,
     /// The temporary directory of the run.
-    scratch: PathBuf,
+    pub(super) scratch: PathBuf,
     /// `None` once it is known that executions could disturb each other.
     lookahead: Option<Lookahead>,
     job: &'static Job,
     pub(super) names: LazyNames,
     pub(super) gateway: Gateway<'static>,
+    pub(super) files: UserFiles,
+    pub(super) lock: WorkspaceLock,
+    /// How long the test has waited for the `lock`.
+    waited: Duration,
     emitter: &'static Emitter,
     constants: Constants<'static>,
     started: Instant,
@@ -76,21 +74,8 @@ pub(super) struct Server {
     pub(super) terms: Option<Terms>,
 }
 
-/// How the test ends outside the simulator.
-#[derive(PartialEq, Eq)]
-pub(super) enum Plain {
-    Passes,
-    Fails,
-    /// It had not ended when we gave up.
-    GoesOn,
-    /// With the words for it.
-    OutOfMemory(String),
-    /// It was ended when it tried to reach this address, which the user has not named.
-    Refused(String),
-}
-
 /// The test alone in this `binary`, started by the program and words in `through`, if there are any.
-fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
+pub(super) fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
     let mut command = Command::new(through.first().map_or(binary.as_os_str(), AsRef::as_ref));
     if let [_, words @ ..] = through {
         command.args(words).arg(binary);
@@ -115,9 +100,9 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
 }
 
 /// The command that starts a `binary` so that it runs the schedules of a search.
-fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>) -> Command {
+fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>, files: &UserFiles) -> Command {
     let mut command = simulated(job, binary, &job.runner);
-    command.env(ACCESS_ENV, &gateway.file);
+    command.env(ACCESS_ENV, &gateway.file).env(PLACES_ENV, &files.file);
     command
 }
 
@@ -125,20 +110,23 @@ impl Server {
     pub(super) fn start(job: &'static Job, emitter: &'static Emitter, scratch: &Path) -> io::Result<Self> {
         let temporary = connection::temporary_directory(scratch)?;
         let gateway = Gateway::new(job, temporary.path().with_extension("access"))?;
-        let fast = FastBuild::find(&job.binary);
-        let for_incidents = serving(job, fast.as_ref().map_or(&job.binary, |fast| &fast.binary), &gateway);
+        let (fast, files) = (FastBuild::find(&job.binary), UserFiles::of(job, scratch)?);
+        let for_incidents = serving(job, fast.as_ref().map_or(&job.binary, |fast| &fast.binary), &gateway, &files);
         Ok(Self {
-            ordinary: Process::start(&mut serving(job, &job.binary, &gateway), temporary, Checkout::of(job))?,
+            ordinary: Process::start(&mut serving(job, &job.binary, &gateway, &files), temporary)?,
             fast,
             fast_executions: 0,
             copied_starts: 0,
             has_start_differed: false,
             difference: None,
             scratch: scratch.to_owned(),
-            lookahead: Some(Lookahead::new(for_incidents, scratch, Checkout::of(job))),
+            lookahead: Some(Lookahead::new(for_incidents, scratch)),
             job,
             names: LazyNames::default(),
             gateway,
+            files,
+            lock: WorkspaceLock::of(job)?,
+            waited: Duration::ZERO,
             emitter,
             constants: Constants::of(&job.binary),
             started: Instant::now(),
@@ -148,34 +136,46 @@ impl Server {
         })
     }
 
-    /// Lets the next complete run of the default schedule leave its changes in the user's checkout.
-    pub(super) fn keep_next_run(&mut self) {
-        // A postponed test has left its changes in its first turn.
-        self.ordinary.connection.checkout.keeps_next_run = self.job.turn.is_none_or(|turn| turn.spent.is_zero());
-    }
-
     pub(super) fn has_fast_build(&self) -> bool {
         self.fast.is_some() || self.difference.is_some()
     }
 
+    /// Starts a test `binary` with the present places.
+    fn start_process(&self, binary: &Path) -> io::Result<Process> {
+        let mut command = serving(self.job, binary, &self.gateway, &self.files);
+        let mut process = Process::start(&mut command, connection::temporary_directory(&self.scratch)?)?;
+        // The forks of a kept start would share the copy.
+        process.connection.may_keep_starts = !self.files.has_copy();
+        Ok(process)
+    }
+
+    /// Makes an `attempt` to run a schedule while no other test changes the user's files. Repeats it until it has the files that it needs.
+    fn with_files(&mut self, attempt: impl Fn(&mut Self) -> io::Result<Execution>) -> io::Result<Execution> {
+        loop {
+            self.lock_workspace(Holder::Schedule)?;
+            let settled = attempt(self).and_then(|mut it| Ok((self.files.settle(&mut it)?, it)));
+            self.lock.release(Holder::Schedule)?;
+            let (next, execution) = settled?;
+            for Database { name, exists } in sharing::databases(&execution) {
+                self.emitter.send(Event::Database { name, exists });
+            }
+            if next == Next::GoOn {
+                return Ok(execution);
+            }
+            self.lookahead = None;
+            self.fast.iter_mut().for_each(|fast| fast.process = None);
+            self.ordinary = self.start_process(&self.job.binary)?;
+            self.prepare_servers(true)?;
+        }
+    }
+
     fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         let ahead = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits));
-        let Some(fast) = self.fast.as_mut().filter(|_| schedule.needs_no_stacks(limits)) else {
+        if self.fast.is_none() || !schedule.needs_no_stacks(limits) {
             return ahead.map_or_else(|| self.execute_ordinarily(schedule, limits), Ok);
-        };
-        let mut execution = match (ahead, &mut fast.process) {
-            (Some(execution), _) => execution,
-            (None, Some(process)) => process.ask(schedule, limits, &self.job.runner)?,
-            (None, process) => {
-                let mut command = serving(self.job, &fast.binary, &self.gateway);
-                let started = Process::start(
-                    &mut command,
-                    connection::temporary_directory(&self.scratch)?,
-                    Checkout::of(self.job),
-                )?;
-                process.insert(started).ask(schedule, limits, &self.job.runner)?
-            }
-        };
+        }
+        let mut execution = ahead.map_or_else(|| self.with_files(|it| it.ask_fast_build(schedule, limits)), Ok)?;
+        let fast = self.fast.as_mut().expect("checked above");
         self.fast_executions += 1;
         if fast.endings.translate(&mut execution) { Ok(execution) } else { self.repeat(schedule, limits, &execution) }
     }
@@ -187,37 +187,42 @@ impl Server {
         let comparison = self.fast.as_mut().map(|it| it.endings.compare(fast, &ordinary));
         if comparison != Some(Comparison::Same) {
             (self.fast, self.difference) = (None, comparison);
-            let command = serving(self.job, &self.job.binary, &self.gateway);
-            self.lookahead =
-                self.lookahead.take().map(|_| Lookahead::new(command, &self.scratch, Checkout::of(self.job)));
+            let command = serving(self.job, &self.job.binary, &self.gateway, &self.files);
+            self.lookahead = self.lookahead.take().map(|_| Lookahead::new(command, &self.scratch));
         }
         Ok(ordinary)
     }
 
     fn execute_ordinarily(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         self.prepare_servers(limits.is_narrated)?;
-        let output = limits.is_narrated.then(|| self.new_output()).transpose()?;
-        let mut execution = self.ordinary.ask(schedule, limits, &self.job.runner)?;
-        for Database { name, exists } in sharing::databases(&execution) {
-            self.emitter.send(Event::Database { name, exists });
-        }
-        output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
-        Ok(execution)
+        self.with_files(|server| {
+            let output = limits.is_narrated.then(|| server.new_output()).transpose()?;
+            let mut execution = server.ordinary.ask(schedule, limits, &server.job.runner)?;
+            output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
+            Ok(execution)
+        })
+    }
+
+    fn ask_fast_build(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
+        let unstarted = self.fast.as_ref().filter(|fast| fast.process.is_none());
+        let started = unstarted.map(|fast| self.start_process(&fast.binary)).transpose()?;
+        let process = &mut self.fast.as_mut().expect("the caller has checked").process;
+        *process = started.or(process.take());
+        process.as_mut().expect("it has been started").ask(schedule, limits, &self.job.runner)
     }
 
     /// Waits for the test's turn at its servers, which it has to itself if it `is_alone`.
     pub(super) fn prepare_servers(&mut self, is_alone: bool) -> io::Result<()> {
         let Self { gateway, emitter, request, terms, .. } = self;
-        gateway.prepare(is_alone, || {
-            if is_withdrawn(request.as_deref()) {
-                return Err(io::Error::new(
-                    io::ErrorKind::Interrupted,
-                    "not explored: another test was using the server",
-                ));
-            }
-            terms.as_ref().inspect(|&terms| emitter.send(Event::Terms(terms.clone())));
-            Ok(())
-        })
+        gateway.prepare(is_alone, || keep_waiting("the server", emitter, request.as_deref(), terms.as_ref()))
+    }
+
+    /// Waits for the test's turn at the user's files. The caller releases the lock.
+    pub(super) fn lock_workspace(&mut self, holder: Holder) -> io::Result<()> {
+        let (start, request) = (Instant::now(), self.request.as_deref());
+        self.lock.acquire(holder, || keep_waiting("the workspace", self.emitter, request, self.terms.as_ref()))?;
+        self.waited += start.elapsed();
+        Ok(())
     }
 
     fn new_output(&self) -> io::Result<File> {
@@ -257,7 +262,7 @@ impl Runner for Server {
     }
 
     fn elapsed(&self) -> Duration {
-        self.started.elapsed().saturating_sub(self.gateway.waited)
+        self.started.elapsed().saturating_sub(self.gateway.waited + self.waited)
     }
 
     fn symptom(&self, execution: &Execution, expected: &[u32]) -> io::Result<String> {
@@ -291,6 +296,16 @@ impl Runner for Server {
     }
 }
 
+/// Moves the deadline of a test that waits for a `resource`. Fails if the user has asked for an early end.
+fn keep_waiting(resource: &str, emitter: &Emitter, request: Option<&Path>, terms: Option<&Terms>) -> io::Result<()> {
+    if is_withdrawn(request) {
+        let text = format!("not explored: another test was using {resource}");
+        return Err(io::Error::new(io::ErrorKind::Interrupted, text));
+    }
+    terms.inspect(|&terms| emitter.send(Event::Terms(terms.clone())));
+    Ok(())
+}
+
 fn is_withdrawn(request: Option<&Path>) -> bool {
     request.is_some_and(|request| !request.exists())
 }
@@ -308,40 +323,4 @@ pub(super) fn print_output(
     own.lines()
         .filter(|line| !line.starts_with("note: run with `RUST_BACKTRACE"))
         .try_for_each(|line| writeln!(io::stdout(), "{line}"))
-}
-
-/// Runs the test once as `cargo test` would, until it has more than `memory` bytes or `gives_up` says so. The test reaches only
-/// the servers that `gateway` allows.
-pub(super) fn run_plainly(
-    job: &Job,
-    gateway: &Gateway<'_>,
-    is_shown: bool,
-    memory: u64,
-    gives_up: impl Fn(Duration) -> bool,
-) -> io::Result<Plain> {
-    let output = if is_shown { Stdio::inherit } else { Stdio::null };
-    let (mut command, refusal_file) = (command(job, &job.binary, &job.runner), gateway.file.with_extension("refused"));
-    command.env(MAP_ENV, &job.map).env(ACCESS_ENV, &gateway.file).env(CONFINED_ENV, &refusal_file);
-    let (started, mut child) =
-        (Instant::now(), command.stdin(Stdio::null()).stdout(output()).stderr(output()).spawn()?);
-    let mut family = Family::of(child.id());
-    let end = loop {
-        if let Some(status) = child.try_wait()? {
-            return Ok(match status.success() {
-                _ if let Ok(address) = fs::read_to_string(&refusal_file) => Plain::Refused(address),
-                true => Plain::Passes,
-                false if is_sigkill(&status.to_string()) => Plain::OutOfMemory(KILLED.to_owned()),
-                false => Plain::Fails,
-            });
-        }
-        if family.resident() > memory {
-            break Plain::OutOfMemory(out_of_memory(memory));
-        }
-        if gives_up(started.elapsed()) {
-            break Plain::GoesOn;
-        }
-        thread::sleep(Duration::from_millis(5));
-    };
-    family.kill();
-    child.kill().and_then(|()| child.wait()).map(|_| end)
 }

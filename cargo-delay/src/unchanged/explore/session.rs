@@ -9,7 +9,7 @@ use delay_driver::{
     execution::Execution,
 };
 use delay_formats::{
-    protocol::{Emitter, ErrorKind, Overrides, Summary, Terms, Verdict},
+    protocol::{Emitter, ErrorKind, Event, Overrides, Summary, Terms, Verdict},
     trace::pin::Pin,
 };
 use std::{io, mem, path::Path, rc::Rc};
@@ -50,6 +50,8 @@ pub(super) struct Session {
     pub(super) terms: Terms,
     pub(super) reported: Reported,
     pub(super) names: LazyNames,
+    /// True once the test has asked to go on in a later round.
+    pub(super) is_postponed: bool,
 }
 
 impl Session {
@@ -67,7 +69,13 @@ impl Session {
             driver.accepted.include_new_risks();
         }
         let names = driver.runner.names.clone();
-        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names })
+        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names, is_postponed: false })
+    }
+
+    /// Asks the runner to start the test again in a later round.
+    pub(super) fn postpone(&mut self) {
+        self.is_postponed = true;
+        self.emitter.send(Event::Postponed);
     }
 
     /// Does `work` as if no finding were accepted.

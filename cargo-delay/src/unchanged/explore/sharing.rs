@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File, TryLockError},
     io,
-    path::PathBuf,
+    path::{Path, PathBuf},
     thread,
     time::Duration,
 };
@@ -74,6 +74,22 @@ pub(super) enum Mode {
     Shared,
 }
 
+/// Opens the file in `directory` that stands for the lock with this `name`.
+pub(super) fn lock_file(directory: &Path, name: &str) -> io::Result<File> {
+    fs::create_dir_all(directory)?;
+    File::create(directory.join(format!("{:016x}.lock", mix_bytes(0, name))))
+}
+
+/// Locks a `file`. `on_wait` is called again and again while another test is in the way.
+pub(super) fn wait_for_lock(file: &File, mode: Mode, on_wait: &dyn Fn() -> io::Result<()>) -> io::Result<()> {
+    while let Err(error) = if mode == Mode::Shared { file.try_lock_shared() } else { file.try_lock() } {
+        let TryLockError::WouldBlock = error else { return Err(error.into()) };
+        on_wait()?;
+        thread::sleep(TURN_POLL);
+    }
+    Ok(())
+}
+
 /// The lock files that one test holds.
 pub(super) struct Locks {
     directory: PathBuf,
@@ -101,15 +117,9 @@ impl Locks {
         on_wait: impl Fn() -> io::Result<()>,
     ) -> io::Result<()> {
         self.release();
-        fs::create_dir_all(&self.directory)?;
         let lock = |name: String, mode| {
-            let file = File::create(self.directory.join(format!("{:016x}.lock", mix_bytes(0, name))))?;
-            while let Err(error) = if mode == Mode::Shared { file.try_lock_shared() } else { file.try_lock() } {
-                let TryLockError::WouldBlock = error else { return Err(io::Error::from(error)) };
-                on_wait()?;
-                thread::sleep(TURN_POLL);
-            }
-            Ok(file)
+            let file = lock_file(&self.directory, &name)?;
+            wait_for_lock(&file, mode, &on_wait).map(|()| file)
         };
         for (server, mode) in &servers {
             // A test that waits for a server keeps its place here. Otherwise the tests that share the server would never all leave.

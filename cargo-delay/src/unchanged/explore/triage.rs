@@ -4,18 +4,18 @@
 //! the simulator, so its failure counts. A failure outside does not count where tokio was updated for the run.
 
 use super::{
-    server::{self, Plain},
+    plain_run::{HANGS_AFTER, Plain},
     session::{Ended, Session},
 };
 use delay_driver::{
-    driver::{Driver, Runner as _},
+    driver::Runner as _,
     execution::{Execution, Failure, Outcome},
     minimise::confirm,
     outside::refusal,
     search::find_execution,
     strategies::Sampler,
 };
-use delay_formats::protocol::{Event, Terms};
+use delay_formats::protocol::Event;
 use delay_sim::wire::{Fact, IDLE_STEPS, Pace, Schedule};
 use std::{io, mem, rc::Rc, time::Duration};
 
@@ -23,15 +23,14 @@ use std::{io, mem, rc::Rc, time::Duration};
 const SAMPLES: u64 = 100;
 const SAMPLES_IF_ENDLESS: u64 = 4;
 
-/// A test that is stuck in the simulator is taken to hang outside too, if it has not ended there after this long.
-const HANGS_AFTER: Duration = Duration::from_secs(5);
-
-/// Any other plain run gets this long, and also time for the sleeps that the simulator has seen, up to [`SLEEPS_MAX`].
+/// The plain run of a test that is not stuck gets this long, and also time for the sleeps that the simulator has seen, up to [`SLEEPS_MAX`].
 const PLAIN_TIME: Duration = Duration::from_mins(1);
 const SLEEPS_MAX: Duration = Duration::from_mins(5);
 
-/// Says how a `plain` run with this `patience` has ended, beside the `first` simulated one.
-fn describe(plain: &Plain, first: &Execution, patience: Duration) -> String {
+const DISPOSABLE_PATHS: &str = "a schedule can end at any moment, so list only paths whose contents you can lose (see \"Your files\" in the guide)";
+
+/// Says how a `plain` run has ended, beside the `first` simulated one.
+fn describe(plain: &Plain, first: &Execution) -> String {
     match plain {
         Plain::Passes => "it passes outside the simulator".to_owned(),
         Plain::Fails => "it fails outside the simulator too".to_owned(),
@@ -40,7 +39,7 @@ fn describe(plain: &Plain, first: &Execution, patience: Duration) -> String {
         }
         Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
         Plain::Refused(address) => refusal(address),
-        Plain::GoesOn => format!("outside the simulator it does not end within {patience:.0?}"),
+        Plain::GoesOn(patience) => format!("outside the simulator it does not end within {patience:.0?}"),
     }
 }
 
@@ -80,24 +79,12 @@ impl Session {
         time.max(self.driver.budget.time.unwrap_or_default()).saturating_add(sleeps)
     }
 
-    /// Runs the test as `cargo test` would, for at most this long.
-    fn run_plainly(&mut self, patience: Duration, is_shown: bool) -> io::Result<Plain> {
-        self.driver.runner.prepare_servers(true)?;
-        let deadline_ms = self.terms.deadline_ms.map(|it| it.saturating_add(patience.as_millis() as u64));
-        let terms = self.driver.runner.terms.as_ref().unwrap_or(&self.terms);
-        self.emitter.send(Event::Terms(Terms { deadline_ms, ..terms.clone() }));
-        let Driver { runner, budget, .. } = &self.driver;
-        let gives_up = |time| time > patience || runner.is_interrupted();
-        server::run_plainly(self.job, &runner.gateway, is_shown, budget.memory, gives_up)
-    }
-
     /// The result of a test whose `default` schedule ends in this `failure` only with real sleeps. There is none if the test passes
     /// under `cargo test`, since the simulator's own slowness may then be the cause.
     pub(super) fn triage_real_time(&mut self, default: &Schedule, failure: &Execution) -> io::Result<Option<Ended>> {
-        let patience = self.patience(failure);
-        let plain = self.run_plainly(patience, false)?;
+        let plain = self.run_plainly(self.patience(failure), false)?;
         if matches!(plain, Plain::Refused(_) | Plain::OutOfMemory(_)) || self.driver.runner.is_interrupted() {
-            return Ok(Some(self.inconclusive(&format!("not explored: {}", describe(&plain, failure, patience)))));
+            return Ok(Some(self.inconclusive(&format!("not explored: {}", describe(&plain, failure)))));
         }
         if plain == Plain::Passes {
             let text = "it fails when its sleeps take real time in the simulator, but not under `cargo test`; \
@@ -138,22 +125,24 @@ impl Session {
         if let Some(ended) = self.refused() {
             return Ok(ended);
         }
-        // The changes of the plain run are not undone, and could make a later schedule fail in another way.
+        // The changes of the plain run could make a later schedule fail in another way.
         let is_quick = is_finding && !is_stuck(first);
         let confirmed = if is_quick { confirm(&mut self.driver, default, first, "")?.ok() } else { None };
-        let patience = self.patience(first);
-        let plain = self.run_plainly(patience, !is_finding)?;
+        let plain = self.run_plainly(self.patience(first), !is_finding)?;
         // The default schedule may only have lacked the time to get to the same failure.
         let may_get_further = plain == Plain::Fails && first.has(Fact::TimedOut);
         let longer = may_get_further.then(|| self.driver.run_to_end(default)).transpose()?;
         let first = longer.as_deref().filter(|it| it.failure().is_some()).unwrap_or(first);
         let is_finding = first.failure().is_some();
-        let plainly = describe(&plain, first, patience);
+        let plainly = describe(&plain, first);
         if matches!(plain, Plain::Refused(_)) {
             return Ok(self.inconclusive(&format!("not explored: {plainly}")));
         }
-        let hangs_too = plain == Plain::GoesOn && !self.driver.runner.is_interrupted() && is_stuck(first);
+        let hangs_too = matches!(plain, Plain::GoesOn(_)) && !self.driver.runner.is_interrupted() && is_stuck(first);
         let fails_too = plain == Plain::Fails || hangs_too;
+        if let Some(doubt) = self.doubt_about_plain_failure().filter(|_| fails_too) {
+            return Ok(self.inconclusive(&format!("not explored: {plainly}, {doubt}")));
+        }
         if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
             // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
             let title = self.title(default)?;
@@ -192,6 +181,9 @@ impl Session {
         }
         if *plain == Plain::Fails {
             return Ok(Ended::new(self.failure_verdict(), statement));
+        }
+        if first.has(Fact::EndangersFiles) || first.has(Fact::WantsCopy) {
+            return Ok(self.inconclusive(&format!("{statement}\n  {DISPOSABLE_PATHS}")));
         }
         Ok(self.inconclusive(&format!(
             "{statement}\n  `skip` in the settings file leaves such a test to `cargo test` (see \"The tests you have\" in the guide)"

@@ -47,12 +47,12 @@ impl Session {
         if self.job.turn.is_some_and(|turn| turn.has_passed && turn.share() <= turn.spent) {
             return Ok(self.inconclusive(NO_TIME));
         }
-        self.driver.runner.keep_next_run();
         let settings = self.requested_settings()?;
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
         };
+        self.note_outputs(&survey.first)?;
         if let Ok(names) = env::var(STRATEGIES_ENV) {
             return self.measure_strategies(&survey, &names);
         }
@@ -61,7 +61,7 @@ impl Session {
         self.driver.budget.may_ask_for_fast_build =
             self.job.optimised.is_some() && !self.driver.runner.has_fast_build();
         if self.requests_optimisation(&survey.first)? {
-            self.emitter.send(Event::Postponed);
+            self.postpone();
             return Ok(
                 self.inconclusive("not explored: the run has ended before the test's dependencies were optimised")
             );
@@ -157,12 +157,12 @@ impl Session {
                 self.triage(&schedule, &execution)
             }
             Stop::Postponed => {
-                self.emitter.send(Event::Postponed);
+                self.postpone();
                 Ok(self.inconclusive(NO_TIME))
             }
             Stop::NeedsFastBuild => {
                 self.emitter.send(Event::NeedsFastBuild);
-                self.emitter.send(Event::Postponed);
+                self.postpone();
                 Ok(self.inconclusive("not explored: the run has ended before the test was optimised"))
             }
             Stop::Error(error) => Err(error),
@@ -172,7 +172,9 @@ impl Session {
     fn cause_of_later_failure(&self, failure: &Execution) -> String {
         let hangs_up = |execution: &Execution| execution.has(Fact::ServerHangsUp);
         match self.driver.runner.gateway.used().next() {
-            None => "does it leave files behind?".to_owned(),
+            None => {
+                "does it leave files behind? Only TMPDIR and the workspace are reset after each schedule".to_owned()
+            }
             Some(_) if hangs_up(failure) && !self.driver.passing.as_deref().is_some_and(hangs_up) => {
                 "its server now closes connections. Is it shutting down?".to_owned()
             }
@@ -207,7 +209,7 @@ impl Session {
     /// The result of a test whose searches have found risks at most.
     fn conclude(&mut self, mut survey: Survey) -> io::Result<Ended> {
         if survey.is_postponed {
-            self.emitter.send(Event::Postponed);
+            self.postpone();
         }
         let (budget, conditions, policy) = (self.driver.budget, self.driver.conditions.clone(), &self.job.policy);
         let set_aside = self.driver.set_aside.clone();

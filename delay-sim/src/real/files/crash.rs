@@ -4,7 +4,7 @@ use super::{
     Files,
     inodes::descriptor_path,
     regular_file,
-    restore::{renew_inode, restore},
+    restore::{check_inode, renew_inode, restore},
 };
 use crate::{
     devices::{
@@ -136,6 +136,7 @@ impl Files {
                 _ => None,
             };
             let inodes = &mut self.inodes;
+            check_inode(inodes, inode)?;
             revision::crash_whole_file(&inodes.path(inode), outcome, synced_length, || {
                 restore(inodes, &reverted, BLOCK_BYTES)
             })?;

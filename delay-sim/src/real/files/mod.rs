@@ -17,7 +17,6 @@ use crate::{
         disk::{Call, Cell, Disk, Edit, Inode, Value},
         fault_points::FaultPoints,
     },
-    journal::record::{Directories, Recorder},
     kernel::timeline::BYTES_KEPT,
     machine::{
         errno::{errno, fail, set_errno},
@@ -25,7 +24,7 @@ use crate::{
     },
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Act, Activity, Addresses, Draw, FILES, Fact, Fault, Rule, ServerExchange, Settings, mix},
+    wire::{Act, Activity, Addresses, FILES, Fault, Rule, ServerExchange, Settings, mix},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
@@ -40,11 +39,7 @@ use std::{
     ops::Range,
     os::unix::{ffi::OsStrExt as _, fs::MetadataExt as _},
     path::{Path, PathBuf},
-    sync::OnceLock,
 };
-
-/// Set before `main`, unless the test runs under a debugger.
-pub(crate) static JOURNAL_DIRECTORIES: OnceLock<Directories> = OnceLock::new();
 
 /// All bytes of a file.
 const WHOLE: Range<u64> = 0..u64::MAX;
@@ -69,8 +64,6 @@ impl Wording<'_> {
 /// The real files of an execution, and what a crash would do to them.
 pub(crate) struct Files {
     pub(crate) disk: Disk,
-    /// Records the changes to the user's files, so that cargo-delay can undo them.
-    pub(crate) journal: Recorder,
     pub(crate) locks: Locks,
     /// By descriptor: the host of a file, or of a socket of the real kernel. A crash of that host closes the descriptor.
     pub(crate) owners: BTreeMap<i32, usize>,
@@ -116,20 +109,6 @@ fn present_call(scheduler: &Scheduler, describe: impl FnOnce() -> [String; 2]) -
     let [text, target] = if scheduler.limits.is_narrated { describe() } else { Default::default() };
     let stack = scheduler.processes[scheduler.current].origin.stack;
     Call { host: scheduler.disk_host(), site: scheduler.user_site(frames::site()), stack, text, target, activity: None }
-}
-
-/// The program is about to change `name`. The measurement of an incident notes if other executions could see that.
-///
-/// # Safety
-/// The path is null or a C string.
-unsafe fn note_shared_file(scheduler: &mut Scheduler, name: At) {
-    if scheduler.schedule.draw != Some(Draw::Measure) {
-        return;
-    }
-    let path = resolve(name).ancestors().find_map(|path| path.canonicalize().ok()).unwrap_or_default();
-    if path != Path::new("/dev/null") && !env::temp_dir().canonicalize().is_ok_and(|own| path.starts_with(own)) {
-        scheduler.facts.learn(Fact::SharesFiles, "");
-    }
 }
 
 /// Adds a `call` that changes the disk to the timeline, if there is one.
@@ -184,8 +163,7 @@ impl Files {
     pub(crate) fn new(settings: &Settings) -> Self {
         let (locks, owners, inodes, mappings, obstacles, full, deferred_crash) = Default::default();
         let disk = Disk::new(settings.follows(Rule::StrictDisk));
-        let journal = Recorder::new(JOURNAL_DIRECTORIES.get().cloned());
-        Self { disk, journal, locks, owners, inodes, mappings, obstacles, full, deferred_crash }
+        Self { disk, locks, owners, inodes, mappings, obstacles, full, deferred_crash }
     }
 
     /// A real node would have its own limit on descriptors.
@@ -272,9 +250,6 @@ impl Files {
         wording: Wording<'_>,
         call: impl FnOnce() -> i32,
     ) -> i32 {
-        for name in names {
-            note_shared_file(scheduler, *name);
-        }
         let host = scheduler.disk_host();
         if host == 0 && self.disk.is_clean() || !scheduler.follows(Rule::PowerCuts) {
             return call();
@@ -349,9 +324,6 @@ impl Files {
         flags: i32,
         call: impl FnOnce() -> i32,
     ) -> i32 {
-        if flags & (libc::O_ACCMODE | libc::O_CREAT) != libc::O_RDONLY {
-            note_shared_file(scheduler, name);
-        }
         if !self.records(scheduler) {
             return call();
         }
@@ -372,24 +344,6 @@ impl Files {
             regular_file(fd).filter(|_| is_durable).inspect(|file| self.disk.sync(*file));
         }
         fd
-    }
-
-    /// libc writes to a stream without passing through these wrappers. Returns whether the stream is for writing.
-    ///
-    /// # Safety
-    /// `mode` is a C string.
-    pub(crate) unsafe fn opens_stream(
-        &mut self,
-        scheduler: &mut Scheduler,
-        function: &str,
-        mode: *const c_char,
-    ) -> bool {
-        let is_written = CStr::from_ptr(mode).to_bytes().iter().any(|letter| b"wa+".contains(letter));
-        if is_written {
-            scheduler.facts.learn(Fact::SharesFiles, "");
-            self.is_not_modelled(scheduler, &format!("`{function}` for writing"));
-        }
-        is_written
     }
 
     /// Notes that a new real socket closes when the running node crashes.

@@ -1,10 +1,15 @@
 //! Puts the real files into the state that a crash has left.
+//!
+//! This is the only code in which the simulator itself changes the test's files. It changes none that belongs to the user.
 
 use super::{
     WHOLE,
     inodes::{Inodes, read_image},
 };
-use crate::devices::disk::{BLOCK_BYTES, Cell, Inode, Value};
+use crate::{
+    devices::disk::{BLOCK_BYTES, Cell, Inode, Value},
+    real::guard,
+};
 use std::{
     collections::BTreeMap,
     ffi::{CString, OsStr},
@@ -36,10 +41,24 @@ pub(crate) fn restore(inodes: &mut Inodes, cells: &[(&Cell, &Value)], sector_byt
             _ => unreachable!("each kind of cell has its kind of value"),
         }
     }
-    for (file, (sectors, length)) in files {
-        restore_contents(&inodes.path(file), &sectors, sector_bytes, length)?;
-    }
-    restore_names(inodes, &names)
+    let linked = names.iter().filter_map(|(.., inode)| *inode);
+    files.keys().copied().chain(linked).try_for_each(|inode| check_inode(inodes, inode))?;
+    guard::exempt(|| {
+        for (directory, name, _) in &names {
+            guard::check_damage(&fs::read_link(inodes.path(*directory))?.join(name))?;
+        }
+        for (file, (sectors, length)) in files {
+            restore_contents(&inodes.path(file), &sectors, sector_bytes, length)?;
+        }
+        restore_names(inodes, &names)
+    })
+}
+
+/// Fails if `inode` is now one of the user's files.
+pub(super) fn check_inode(inodes: &Inodes, inode: Inode) -> io::Result<()> {
+    let has_no_name = || inodes.status(inode).is_ok_and(|status| status.links == 0);
+    let path = guard::exempt(|| fs::read_link(inodes.path(inode)))?;
+    guard::check_damage(&path).or_else(|error| if has_no_name() { Ok(()) } else { Err(error) })
 }
 
 fn restore_contents(path: &Path, sectors: &[(u64, &[u8])], sector_bytes: u64, length: Option<u64>) -> io::Result<()> {
@@ -104,8 +123,11 @@ fn attach(inodes: &Inodes, inode: Inode, path: &Path) -> io::Result<()> {
     }
 }
 
-/// Replaces the file at `path` by a copy, which has another inode.
+/// Replaces the file at a canonical `path` by a copy, which has another inode. A file of the user stays as it is.
 pub(super) fn renew_inode(path: &Path) -> io::Result<()> {
+    if guard::check_damage(path).is_err() {
+        return Ok(());
+    }
     let aside = path.with_file_name(ASIDE);
     copy(path, &aside, fs::metadata(path)?.permissions())?;
     fs::rename(aside, path)

@@ -3,7 +3,7 @@
 //! A process that a request has woken is runnable before the call that sent the request returns, and stays so however long it waits
 //! for a processor. So once all their threads sleep at the same moment, they have done all that they can, also on a loaded machine.
 
-use crate::{machine::real_time, procfs};
+use crate::{machine::real_time, procfs, real::guard};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The processes that are watched: those of the open servers, the test's children, and all their descendants.
@@ -71,7 +71,7 @@ impl ServerActivity {
 
     /// Whether all members sleep. They are looked at one after another, so none may have run in the meantime.
     pub(super) fn is_at_rest(&mut self) -> bool {
-        let before = self.processor_times();
+        let (before, judged_calls) = (self.processor_times(), guard::children::progress());
         self.scan();
         let (mut has_children, is_busy) = (false, |status: procfs::Status| matches!(status.state, 'R' | 'D'));
         for (&member, &is_child) in &self.members {
@@ -83,7 +83,8 @@ impl ServerActivity {
                 return false;
             }
         }
-        let is_at_rest = before == self.processor_times();
+        let is_at_rest =
+            judged_calls.is_some() && judged_calls == guard::children::progress() && before == self.processor_times();
         self.has_children = has_children || self.has_children && !is_at_rest;
         is_at_rest
     }

@@ -12,7 +12,7 @@ use crate::{
         real_time::{self, Mark},
     },
     procfs,
-    real::{address, descriptor, driver},
+    real::{address, descriptor, driver, guard},
     scheduler::Scheduler,
     wire::{Fact, MILLISECOND},
 };
@@ -174,7 +174,9 @@ impl Outside {
             libc::getsockname(fd, (&raw mut bound).cast(), &raw mut size);
             if let Some(name) = address::read_unix((&raw const bound).cast(), size) {
                 self.own_sockets.extend(identity(&name));
-                scheduler.facts.learn_item(Fact::Binds, &Address::unix(&name).binding());
+                scheduler
+                    .facts
+                    .learn_item(Fact::Binds, &Address::unix(&guard::visible(name.into()).to_string_lossy()).binding());
             }
         }
     }
