@@ -135,6 +135,35 @@ async fn shares_its_start() {
     }
 }
 
+/// Has the long start of `shares_its_start`, and then exchanges two of the user's files.
+#[tokio::test(flavor = "multi_thread")]
+async fn swaps_files_after_its_start() {
+    Node::start("a", async || journal().await.unwrap());
+    explore_from_here();
+    faults(Fault::Drop, 2);
+    limit_outages(10 * TICK, TICK);
+    let started = tokio::time::Instant::now();
+    call("a", 1).await;
+    // Only an incident with a lost request gets here, so the kept start knows nothing of these files.
+    if started.elapsed() >= 2 * TICK {
+        assert_eq!(fs::read("files/a").unwrap(), b"a");
+        for (from, to) in [("a", "spare"), ("b", "a"), ("spare", "b")] {
+            fs::rename(format!("files/{from}"), format!("files/{to}")).unwrap();
+        }
+        fs::File::options().append(true).open("../incidents-swaps").unwrap().write_all(b".").unwrap();
+    }
+}
+
+/// A node appends to a file of the user, which lies in the workspace or outside it, and crashes.
+#[tokio::test]
+async fn crashes_after_an_append() {
+    let path = if has("outside") { "../incidents-swaps" } else { "files/a" };
+    let node = Node::start("a", async move || fs::File::options().append(true).open(path).unwrap().write_all(b"+").unwrap());
+    sleep(TICK).await;
+    node.crash();
+    assert!(fs::read(path).unwrap().ends_with(b"+"), "the append is lost");
+}
+
 async fn store() -> io::Result<()> {
     let path = env::temp_dir().join("log");
     assert!(!fs::read(&path).is_ok_and(|log| log == b"head"), "the entry is gone");

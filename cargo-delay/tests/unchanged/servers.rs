@@ -315,6 +315,6 @@ mod passes {
     async fn a_daemon_is_left_behind() {
         let earlier = fs::read_to_string("daemon").unwrap_or_default();
         assert!(fs::read(format!("/proc/{}/cmdline", earlier.trim())).is_err() || earlier.is_empty());
-        Command::new("sh").args(["-c", "setsid sleep 600 & echo $! > daemon"]).status().await.unwrap();
+        Command::new("sh").args(["-c", "setsid sleep 600 & echo $! > ../daemon"]).status().await.unwrap();
     }
 }

@@ -140,6 +140,21 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
     differing.says(&["OPEN", "the fast build ran", "did not repeat in the ordinary build"]).does_not_say("Optimising");
 }
 
+fn check_that_forks_and_crashes_spare_the_users_files(project: &Project) {
+    for (file, text) in [("files/a", "a"), ("files/b", "b"), ("../incidents-swaps", "")] {
+        project.write(file, text);
+    }
+    let swapping = run(project, "", "test swaps_files_after_its_start --samples 100 -v", None);
+    swapping.ends_with(0).says(&["PASS"]).does_not_say("failed only");
+    let swaps = project.read("../incidents-swaps");
+    assert!(swaps.len() > 1, "{swaps}");
+    let crashing = |edits| run(project, edits, "test crashes_after_an_append --samples 20", None);
+    crashing("").ends_with(100).says(&["the append is lost"]);
+    has_in_order(&crashing("outside").ends_with(0).stderr, &["OPEN", "incidents-swaps is neither in TMPDIR"]);
+    assert_eq!(["files/a", "files/b"].map(|file| project.read(file)), ["a", "b"]);
+    assert!(project.read("../incidents-swaps").starts_with(&format!("{swaps}++")));
+}
+
 #[test]
 fn an_incident_is_told_with_its_messages_and_its_pin_follows_edits() {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
@@ -150,6 +165,7 @@ fn an_incident_is_told_with_its_messages_and_its_pin_follows_edits() {
     check_the_report_of_a_script(&project);
     check_prints_and_dead_tasks(&project);
     check_the_fast_build(&project, &fast);
+    check_that_forks_and_crashes_spare_the_users_files(&project);
 
     let found = run(&project, "", "test pinned_ --samples 1000", None).ends_with(100).stderr;
     has_in_order(

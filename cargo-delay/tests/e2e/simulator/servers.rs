@@ -38,7 +38,7 @@ impl Setup {
     fn new() -> Self {
         let project = CLIENTS.lock().unwrap_or_else(PoisonError::into_inner);
         project.write(".config/delay.toml", "");
-        project.write("daemon", "");
+        let _ = fs::remove_file(project.path("../daemon"));
         let _ = fs::remove_dir_all(project.path("delay-snapshots"));
         let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let (directory, mut redis) = (tempfile::tempdir().unwrap(), Command::new("redis-server"));
@@ -154,7 +154,7 @@ fn correct_tests_pass_with_waits_random_names_and_children() {
         .explore("passes:: --samples 30 --without slow-tasks,cancellation,yields")
         .ends_with(0)
         .says(&["8 tests run: 8 passed"]);
-    assert!(!fs::exists(format!("/proc/{}", setup.project.read("daemon").trim())).unwrap());
+    assert!(!fs::exists(format!("/proc/{}", setup.project.read("../daemon").trim())).unwrap());
 }
 
 #[test]

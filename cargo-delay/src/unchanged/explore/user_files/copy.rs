@@ -184,7 +184,7 @@ impl WorkspaceCopy {
         }
         self.originals += 1;
         let original = self.directory.join(self.originals.to_string());
-        self.bytes += io::copy(&mut fs::File::open(path)?, &mut fs::File::create_new(&original)?)?;
+        self.bytes += io::copy(&mut fs::File::open(path)?, &mut reset::create_private(&original)?)?;
         Ok(original)
     }
 

@@ -86,6 +86,14 @@ fn permission_bits(metadata: &Metadata) -> u32 {
     return metadata.permissions().readonly().into();
 }
 
+/// Creates a file that only the user can read.
+pub(super) fn create_private(path: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.write(true).create_new(true).open(path)
+}
+
 /// Adds `path` and all below it to `found`. Each directory is made accessible, and is listed with its earlier metadata.
 fn list(path: PathBuf, metadata: Metadata, found: &mut BTreeMap<PathBuf, Metadata>) -> io::Result<()> {
     if metadata.is_dir() {
@@ -147,7 +155,7 @@ impl Entry {
             Kind::Symlink(target) => system::symlink(target, path),
             Kind::HardLink(file) => fs::hard_link(file, path),
             Kind::File { original, .. } => {
-                let mut file = File::create_new(path)?;
+                let mut file = create_private(path)?;
                 original.as_ref().map(|original| io::copy(&mut File::open(original)?, &mut file)).transpose()?;
                 file.set_modified(self.source.modified()?)?;
                 file.set_permissions(self.source.permissions())
