@@ -139,13 +139,14 @@ async fn shares_its_start() {
 #[tokio::test(flavor = "multi_thread")]
 async fn swaps_files_after_its_start() {
     Node::start("a", async || journal().await.unwrap());
+    let process = fs::read_link("/proc/self").unwrap();
     explore_from_here();
     faults(Fault::Drop, 2);
     limit_outages(10 * TICK, TICK);
-    let started = tokio::time::Instant::now();
     call("a", 1).await;
-    // Only an incident with a lost request gets here, so the kept start knows nothing of these files.
-    if started.elapsed() >= 2 * TICK {
+    // A fork of the kept start is the first to change the files. All incidents after it have a private copy.
+    let is_fork = fs::read_link("/proc/self").unwrap() != process;
+    if is_fork || fs::read_link("/proc/self/cwd").unwrap() != env::current_dir().unwrap() {
         assert_eq!(fs::read("files/a").unwrap(), b"a");
         for (from, to) in [("a", "spare"), ("b", "a"), ("spare", "b")] {
             fs::rename(format!("files/{from}"), format!("files/{to}")).unwrap();
@@ -157,11 +158,13 @@ async fn swaps_files_after_its_start() {
 /// A node appends to a file of the user, which lies in the workspace or outside it, and crashes.
 #[tokio::test]
 async fn crashes_after_an_append() {
-    let path = if has("outside") { "../incidents-swaps" } else { "files/a" };
-    let node = Node::start("a", async move || fs::File::options().append(true).open(path).unwrap().write_all(b"+").unwrap());
+    fn path() -> &'static str {
+        if has("outside") { "../incidents-swaps" } else { "files/a" }
+    }
+    let node = Node::start("a", async || fs::File::options().append(true).open(path()).unwrap().write_all(b"+").unwrap());
     sleep(TICK).await;
     node.crash();
-    assert!(fs::read(path).unwrap().ends_with(b"+"), "the append is lost");
+    assert!(fs::read(path()).unwrap().ends_with(b"+"), "the append is lost");
 }
 
 async fn store() -> io::Result<()> {
