@@ -11,7 +11,7 @@ use std::{
 pub const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-listener"];
 
 /// Parts of the instructions of x86 and ARM that are atomic operations or fences.
-const ATOMIC_INSTRUCTIONS: [&str; 7] = ["\"lock ", "mfence", "cmpxchg", "\"dmb ", "\"ldax", "\"ldxp", "\"casp"];
+const ATOMIC_INSTRUCTIONS: [&str; 6] = ["mfence", "cmpxchg", "\"dmb ", "\"ldax", "\"ldxp", "\"casp"];
 
 /// Whether the `source` has one of the `parts` outside its line comments.
 fn mentions(source: &str, parts: &[&str]) -> bool {
@@ -24,8 +24,20 @@ pub(crate) fn is_in(file: &Path) -> bool {
     fs::read_to_string(file).is_ok_and(|source| mentions(&source, &["unsafe {", "unsafe impl", "unsafe fn"]))
 }
 
+/// The start of `text`, up to the bracket that closes its first one.
+fn arguments(text: &str) -> &str {
+    let mut depth = 0;
+    let closes = |character| {
+        depth += i32::from("([{".contains(character)) - i32::from(")]}".contains(character));
+        depth <= 0 && ")]}".contains(character)
+    };
+    text.split(closes).next().unwrap_or(text)
+}
+
 fn has_atomic_assembly(source: &str) -> bool {
-    mentions(source, &["asm!", "_mm_mfence"]) && mentions(source, &ATOMIC_INSTRUCTIONS)
+    // `lock` is also an ordinary word, so that prefix counts only within the arguments of the macro.
+    let has_lock_prefix = source.split("asm!").skip(1).any(|rest| mentions(arguments(rest), &["\"lock ", "\"lock;"]));
+    has_lock_prefix || mentions(source, &["asm!", "_mm_mfence"]) && mentions(source, &ATOMIC_INSTRUCTIONS)
 }
 
 /// Returns a message that names the first of the `files` with atomic operations in assembly. Paths are shown relative to `root`.
@@ -48,7 +60,8 @@ mod tests {
             (r#"unsafe { asm!("lock not qword ptr [{0}]", in(reg) word) }"#, true),
             ("unsafe { core::arch::x86_64::_mm_mfence() }", true),
             (r#"unsafe { asm!("cpuid") } // needs no mfence"#, false),
-            (r#"mutex.lock().expect("lock is poisoned")"#, false),
+            (r#"asm!("pause"); mutex.lock().expect("lock is poisoned")"#, false),
+            (r#"asm!(concat!("mov ", "eax, [{0}]"), "lock; xadd [{0}], eax", in(reg) word)"#, true),
         ] {
             assert_eq!(has_atomic_assembly(source), expected, "{source}");
         }

@@ -132,6 +132,11 @@ impl Execution {
         Ok(None)
     }
 
+    /// How many plain accesses the checks of memory have seen.
+    pub(crate) fn checked_accesses(&self) -> u64 {
+        self.list(Fact::CheckedAccesses).next().unwrap_or(0)
+    }
+
     pub fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
     }

@@ -2,7 +2,7 @@
 
 use crate::execution::Execution;
 use delay_formats::numbers::{count, grouped};
-use delay_sim::wire::{AllowedFault, Fact, Fault};
+use delay_sim::wire::{AllowedFault, Fact, Fault, Settings};
 use std::collections::BTreeMap;
 
 /// For each kind that the test allows, the sum over all executions.
@@ -29,6 +29,7 @@ impl FaultCounts {
             sum.injected += new.injected;
             sum.applies |= new.applies;
             sum.is_own |= new.is_own;
+            sum.most = sum.most.max(new.most);
         }
     }
 
@@ -46,7 +47,15 @@ impl FaultCounts {
         (!names.is_empty()).then(|| format!("{} applied nowhere", names.join(" and ")))
     }
 
-    /// The same with a remedy, if none of the kinds in the test's own calls of `faults` has applied.
+    /// Names the kinds for which the test's own call of `faults` has replaced another number in the `requested` settings.
+    pub(crate) fn overridden(&self, requested: &Settings) -> impl Iterator<Item = String> {
+        requested.faults.iter().filter_map(|(fault, asked)| {
+            let own = self.0.get(fault).filter(|it| it.is_own && it.most != *asked)?.most;
+            Some(format!("`{fault}={asked}` was ignored, because the test's own call of `faults` allows {own}"))
+        })
+    }
+
+    /// Names the inert kinds with a remedy, if none of the kinds in the test's own calls of `faults` has applied.
     pub(crate) fn doubt(&self) -> Option<String> {
         let own = || self.0.values().filter(|it| it.is_own);
         let first = own().next().filter(|_| own().all(|it| !it.applies))?;

@@ -14,12 +14,13 @@
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`incident`] replays a saved schedule, and searches around it after an edit.
 //! - `distinct.rs` lets a search go on past the failures that have been reported, which `signature.rs` tells apart.
-//! - [`statement`] says what was covered if nothing has failed.
+//! - If nothing has failed, `checks.rs` compares what was asked with what was done, and [`statement`] says what was covered.
 
 pub mod accepted;
 mod allowance;
 pub mod alone;
 pub mod budget;
+mod checks;
 mod distinct;
 pub mod driver;
 pub mod excuse;

@@ -116,8 +116,14 @@ pub fn is_cluster(first: &Execution) -> bool {
     first.has(Fact::HasNodes) && applies(first)
 }
 
-/// Whether a test whose default execution is `first` may have incidents. The clock of a real server would not follow their outages.
+/// Whether a test whose default execution is `first` allows faults on its network, or states its environment.
+pub(crate) fn are_wanted(first: &Execution) -> bool {
+    first.has(Fact::AllowedFaults) && first.has(Fact::UsesNetwork) || first.has(Fact::StatesEnvironment)
+}
+
+/// Whether such a test gets incidents. The clock of a real server or of a running child would not follow their outages.
 pub fn applies(first: &Execution) -> bool {
-    let has_network_faults = first.has(Fact::AllowedFaults) && first.has(Fact::UsesNetwork);
-    (has_network_faults || first.has(Fact::StatesEnvironment)) && !first.has(Fact::OutsideWork)
+    let has_only_early_children =
+        first.has(Fact::HasNodes) && !first.has(Fact::UsesServer) && !first.has(Fact::HasLastingChild);
+    are_wanted(first) && (!first.has(Fact::OutsideWork) || has_only_early_children)
 }

@@ -48,13 +48,22 @@ pub struct Searched {
     pub(crate) unknown: BTreeSet<String>,
     /// The search looks for a failure, and has more to do than its time or its pass has allowed.
     pub(crate) is_unfinished: bool,
+    /// How many plain accesses the checks of memory have seen in its executions.
+    pub(crate) checked_accesses: u64,
     /// The real time of its schedules.
     time: Duration,
 }
 
 impl Searched {
     fn new(sampler: Sampler) -> Self {
-        Self { sampler, found: None, unknown: BTreeSet::new(), is_unfinished: false, time: Duration::ZERO }
+        Self {
+            sampler,
+            found: None,
+            unknown: BTreeSet::new(),
+            is_unfinished: false,
+            checked_accesses: 0,
+            time: Duration::ZERO,
+        }
     }
 
     /// A search for a failure under `settings` that has not begun.
@@ -178,6 +187,7 @@ fn search(
         };
         if overtime == Overtime::ForBaseline {
             driver.faults.add(&execution);
+            searched.checked_accesses += execution.checked_accesses();
         }
         if is_wanted(driver, &requested, &execution)? {
             searched.found = Some((execution.resolved(&requested), execution));

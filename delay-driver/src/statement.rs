@@ -1,13 +1,13 @@
 //! What is said of a test that has no failure: how far its searches reach, and what they leave open.
 //!
-//! Invariant: the statement has a doubt unless every search that applies to the test has completed its baseline. A cluster is the
-//! exception: a cluster passes if its random incidents pass, and its result line then says that the baseline is incomplete.
+//! Invariant: the statement has a doubt unless every search that applies to the test has completed its baseline (`checks.rs`). A cluster
+//! is the exception: a cluster passes if its random incidents pass, and its result line then says that the baseline is incomplete.
 
 use crate::{
     budget::Budget,
+    checks::{Account, Gap},
     excuse::SetAside,
     fault_counts::FaultCounts,
-    random_incidents,
     risk::Risk,
     search::Searched,
     strategies::Coverage,
@@ -21,14 +21,6 @@ use delay_sim::wire::{Fact, Fault, Schedule, Switch};
 use std::{collections::BTreeSet, io};
 
 const NO_CHOICE: &str = "its first schedule offers no choice";
-
-const SLEEPS_TOO_LONG: &str =
-    "it sleeps for too long to be run in real time, which is the time of its server or child process";
-
-const NO_CLOCK_IS_WRONG: &str =
-    "`skew` and `drift` applied nowhere: they need a `Node`, and a test without real servers or child processes";
-const NOTHING_CAN_CRASH: &str =
-    "nothing in it can crash; run its storage code in `delay_testkit::crash_test`, or on a `Node`";
 
 const ONE_THREAD: &str = "explored on current_thread only; update tokio or enable its feature `rt-multi-thread`";
 
@@ -75,20 +67,22 @@ impl Statement {
         budget: &Budget,
         conditions: &Conditions,
         set_aside: &SetAside,
+        faults: &FaultCounts,
         title: impl FnOnce(&Schedule) -> io::Result<String>,
     ) -> io::Result<Self> {
+        let account = Account { survey, budget, faults };
         let mut statement = Self {
             pass: Summary {
-                clauses: clauses(survey, budget, conditions, set_aside),
-                limits: limits(survey, budget, set_aside),
+                clauses: clauses(account, conditions, set_aside),
+                limits: limits(account, set_aside),
                 is_sequential: is_sequential(survey) && survey.races.schedules == 0,
                 has_no_choice: survey.as_written.is_none()
                     && survey.multi_thread_search().is_none()
                     && survey.races.schedules == 0,
                 has_only_failures: false,
             },
-            work: work(survey, budget),
-            has_partial_baseline: has_partial_baseline(survey, budget),
+            work: work(account),
+            has_partial_baseline: account.has_partial_baseline(),
             set_aside: set_aside.summary(),
             lines: vec![headline(survey)],
             doubts: Vec::new(),
@@ -100,14 +94,19 @@ impl Statement {
                 .push(format!("(the test needs a single thread: on several threads every schedule ends with {title})"));
         }
         statement.lines.extend(survey.incidents.as_ref().map(|it| count(it.samples, "random incident")));
-        statement.lines.extend(has_few_incidents(survey, budget).then(|| FEW_INCIDENTS.to_owned()));
+        statement.lines.extend(account.has_few_incidents().then(|| FEW_INCIDENTS.to_owned()));
         statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
         statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
         statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
         statement.lines.extend(memory_claim(survey).map(|claim| format!("{claim} further schedules")));
         statement.lines.extend(survey.races.claims.iter().chain(&survey.races.lines).cloned());
-        statement.add_doubts(survey, budget);
-        statement.doubts.extend(survey.races.doubts.iter().cloned());
+        for gap in account.gaps() {
+            match gap {
+                Gap::Open(cause) => statement.doubts.push(cause),
+                Gap::Note(note) => statement.add_note(&note),
+                Gap::Detail(line) => statement.lines.push(line),
+            }
+        }
         statement.add_conditions(conditions, survey, budget);
         statement.lines.extend(remarks(survey).chain(one_thread_warning(survey).map(|it| it.to_string())));
         statement.lines.extend(set_aside.lines());
@@ -123,25 +122,19 @@ impl Statement {
     }
 
     /// Says what the result assumes about memory. A pass shows that as a footnote if the workspace `has_unsafe` code or weak orderings.
-    /// The `obstacle` says why the build could not have the checks that the user has asked for.
-    pub fn add_memory(&mut self, survey: &Survey, has_unsafe: bool, obstacle: Option<&str>) {
-        let matters = has_unsafe || survey.first.has(Fact::HasWeakAtomics);
+    pub fn add_memory(&mut self, survey: &Survey, has_unsafe: bool) {
+        let has_other_allocator = survey.first.has(Fact::HasOtherAllocator);
         let freed = if survey.requested.has(Switch::NoQuarantine) { NO_QUARANTINE } else { POISONS };
-        let is_requested = survey.requested.checks_memory();
-        let (limit, is_shown) = match obstacle {
-            _ if survey.first.has(Fact::HasOtherAllocator) && is_requested => {
-                (LimitKind::Warning.of(OTHER_ALLOCATOR), true)
-            }
-            _ if survey.first.has(Fact::HasOtherAllocator) => (LimitKind::Remark.of(OTHER_ALLOCATOR), matters),
-            Some(why) => {
-                (LimitKind::Warning.of(format!("data races and weak orderings were not checked, because {why}")), true)
-            }
-            None if is_requested => return self.lines.push(freed.to_owned()),
-            None => (LimitKind::Remark.of(ASSUMES_SEQ_CST), matters),
-        };
-        self.lines.extend((!survey.first.has(Fact::HasOtherAllocator)).then(|| freed.to_owned()));
-        self.lines.push(limit.text.clone());
-        self.pass.limits.extend(is_shown.then_some(limit));
+        self.lines.extend((!has_other_allocator).then(|| freed.to_owned()));
+        let assumption = if has_other_allocator { OTHER_ALLOCATOR } else { ASSUMES_SEQ_CST };
+        if survey.requested.checks_memory() || survey.memory_obstacle.is_some() {
+            return;
+        }
+        if has_unsafe || survey.first.has(Fact::HasWeakAtomics) {
+            self.add_note(assumption);
+        } else {
+            self.lines.push(assumption.to_owned());
+        }
     }
 
     /// Counts the accepted findings with these `names`, which the searches have met, in the first clause of a pass.
@@ -160,7 +153,6 @@ impl Statement {
                 self.lines.push(text);
             }
         }
-        self.doubts.splice(..0, faults.doubt());
     }
 
     /// The first doubt, or what the pass means.
@@ -192,79 +184,11 @@ impl Statement {
         }
     }
 
-    fn add_doubts(&mut self, survey: &Survey, budget: &Budget) {
-        let allows_crash = survey.requested.faults.iter().any(|&(fault, most)| fault == Fault::Crash && most > 0);
-        if allows_crash && !survey.first.has(Fact::MayCrash) {
-            self.doubts.push(NOTHING_CAN_CRASH.to_owned());
-        }
-        if survey.first.has(Fact::AllowsWrongClocks) && !random_incidents::applies(&survey.first) {
-            self.doubts.push(NO_CLOCK_IS_WRONG.to_owned());
-        }
-        let option = budget.limiting_option();
-        let denies_lateness = Risk::LATE.into_iter().any(|risk| survey.is_denied(risk));
-        let as_written = survey.as_written.iter().map(|it| (it, "", true));
-        let threads =
-            survey.multi_thread_search().map(|it| (it, "on several threads, ", survey.is_denied(Risk::Flavor)));
-        let late = survey.late.iter().map(|it| (it, "with a slow task, ", denies_lateness));
-        let yields = survey.yields.iter().map(|it| (it, "with forced yields, ", survey.is_denied(Risk::Yields)));
-        let denies_memory = Risk::MEMORY.into_iter().any(|risk| survey.is_denied(risk));
-        let memory = survey.memory.iter().map(|it| (it, "with --check-memory, ", denies_memory));
-        for (searched, condition, can_fail_the_run) in as_written.chain(threads).chain(late).chain(yields).chain(memory)
-        {
-            let missing = missing_baseline(searched.sampler.coverage(), !self.has_partial_baseline);
-            let texts = if self.has_partial_baseline { &mut self.lines } else { &mut self.doubts };
-            texts.extend(missing.map(|missing| format!("{condition}{missing} (see {option})")));
-            // A schedule without a verdict matters only where its failure would have failed the run.
-            let texts = if can_fail_the_run { &mut self.doubts } else { &mut self.lines };
-            for why in &searched.unknown {
-                let text = format!("{condition}under some schedules {why}");
-                texts.extend((!texts.contains(&text)).then_some(text));
-            }
-        }
-        for (why, can_fail_the_run) in survey.incidents.iter().flat_map(|it| &it.unknown) {
-            let texts = if *can_fail_the_run { &mut self.doubts } else { &mut self.lines };
-            texts.push(format!("under some random incidents {why}"));
-        }
-        if survey.sleeps_too_long {
-            self.doubts.push(format!("{SLEEPS_TOO_LONG} (see --budget)"));
-        }
-        if survey.first.has(Fact::IsTooLong) {
-            self.doubts.push("delays were tried only in the first million operations of an execution".to_owned());
-        }
+    /// Adds a `note` that a pass shows too.
+    pub fn add_note(&mut self, note: &str) {
+        self.lines.push(note.to_owned());
+        self.pass.limits.push(LimitKind::Remark.of(note));
     }
-}
-
-fn has_partial_baseline(survey: &Survey, budget: &Budget) -> bool {
-    budget.is_cluster && !survey.has_baseline() && survey.incidents.as_ref().is_some_and(|it| it.samples > 0)
-}
-
-/// Whether the time has ended the incidents of a cluster before their required number.
-fn has_few_incidents(survey: &Survey, budget: &Budget) -> bool {
-    let are_few = survey.incidents.as_ref().is_some_and(|it| !it.has_required(budget));
-    budget.is_cluster && are_few && !survey.has_outage_risk()
-}
-
-/// How many places the baseline has.
-fn baseline_places(coverage: &Coverage) -> u64 {
-    coverage.baseline().count() as u64
-}
-
-/// How far the baseline has got, unless it is complete. `is_required` says whether a pass needs the whole baseline.
-fn missing_baseline(coverage: &Coverage, is_required: bool) -> Option<String> {
-    let schedules = count(coverage.schedules, "schedule");
-    if coverage.lacks_default {
-        return Some("the first schedule ran out of time".to_owned());
-    }
-    if coverage.lacks_baseline_faults {
-        return Some(format!("some crashes or disk errors were not tried in {schedules}"));
-    }
-    if !coverage.has_baseline() {
-        let places = baseline_places(coverage);
-        let tried = grouped(places - coverage.untried().count() as u64);
-        let which = if is_required { "that a pass needs" } else { "that are searched first" };
-        return Some(format!("{schedules} tried {tried} of the {} in your code {which}", count(places, "place")));
-    }
-    (!coverage.places.is_empty() && coverage.allows_no_delay).then(|| format!("no delay in {schedules}"))
 }
 
 /// How many schedules the searches and the incidents have run, without those of generated races.
@@ -273,10 +197,10 @@ fn schedules(survey: &Survey) -> u64 {
 }
 
 /// The number of all schedules, with the incidents and the first claim about races.
-fn work(survey: &Survey, budget: &Budget) -> String {
+fn work(account @ Account { survey, .. }: Account<'_>) -> String {
     // Without any search, the default schedule has still run.
     let all = count(schedules(survey).max(1) + survey.races.schedules, "schedule");
-    let only = if has_few_incidents(survey, budget) { "only " } else { "" };
+    let only = if account.has_few_incidents() { "only " } else { "" };
     let total = match &survey.incidents {
         Some(it) => format!("{only}{} among {all}", count(it.samples, "incident")),
         None => all,
@@ -285,9 +209,13 @@ fn work(survey: &Survey, budget: &Budget) -> String {
 }
 
 /// The clauses of a pass: the number of schedules, and what was exhaustive.
-fn clauses(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside: &SetAside) -> Vec<String> {
+fn clauses(
+    account @ Account { survey, .. }: Account<'_>,
+    conditions: &Conditions,
+    set_aside: &SetAside,
+) -> Vec<String> {
     // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
-    let mut counts = vec![work(survey, budget)];
+    let mut counts = vec![work(account)];
     // In a cluster, the single crashes are only a small part of the faults.
     let single_faults = survey.as_written.as_ref().filter(|_| survey.incidents.is_none()).and_then(faults_tried);
     counts.extend(memory_claim(survey).into_iter().chain(set_aside.summary()).chain(single_faults));
@@ -298,7 +226,7 @@ fn clauses(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside:
     if survey.races.schedules > 0 {
         return clauses;
     }
-    if has_partial_baseline(survey, budget) {
+    if account.has_partial_baseline() {
         clauses.push("single delays and faults at only some places".to_owned());
         return clauses;
     }
@@ -308,6 +236,7 @@ fn clauses(survey: &Survey, budget: &Budget, conditions: &Conditions, set_aside:
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
     let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
     match bounds.min() {
+        _ if schedules(survey) == 0 && survey.first.has(Fact::HasChildren) => {}
         _ if schedules(survey) == 0 => clauses.push("there is no other order to try".to_owned()),
         _ if coverages().all(|it| it.places.is_empty()) => clauses.push("nothing raced".to_owned()),
         Some(delays @ 1..) => clauses.push(format!("exhaustive up to {} for one seed", count(delays as u64, "delay"))),
@@ -333,12 +262,12 @@ fn memory_claim(survey: &Survey) -> Option<String> {
 }
 
 /// The limits of a pass. Unlike its clauses, none of these is ever left out.
-fn limits(survey: &Survey, budget: &Budget, set_aside: &SetAside) -> Vec<Limit> {
+fn limits(account @ Account { survey, .. }: Account<'_>, set_aside: &SetAside) -> Vec<Limit> {
     let has_unknown =
         survey.searches().any(|it| !it.unknown.is_empty()) || survey.incidents.iter().any(|it| !it.unknown.is_empty());
     let gaps = [
-        (has_few_incidents(survey, budget), FEW_INCIDENTS),
-        (has_partial_baseline(survey, budget), PARTIAL_BASELINE),
+        (account.has_few_incidents(), FEW_INCIDENTS),
+        (account.has_partial_baseline(), PARTIAL_BASELINE),
         (has_unknown, "some schedules neither passed nor failed; -v says why"),
         (survey.first.has(Fact::HasLeapt), LEAPT),
     ];

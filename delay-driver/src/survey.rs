@@ -112,6 +112,8 @@ pub struct Survey {
     pub pairs: Option<Pairs>,
     /// The pairs of routes that are not to be raced.
     pub accepted_races: Vec<String>,
+    /// Why the binary cannot have the checks of memory that the user has asked for, as the end of a sentence.
+    pub memory_obstacle: Option<String>,
     /// The exploration will go on after a failure.
     pub wants_all_findings: bool,
     /// The test has had its first pass, and asks for another turn after those of the other tests.
@@ -139,6 +141,7 @@ impl Survey {
             races: Races::default(),
             pairs: None,
             accepted_races: Vec::new(),
+            memory_obstacle: None,
             wants_all_findings: false,
             is_postponed: false,
             sleeps_too_long: false,

@@ -111,12 +111,14 @@ pub(crate) struct Optimised {
     pub(crate) crates: BTreeSet<String>,
     /// The directory with a file for each crate that the next build is to optimise.
     pub(crate) list: PathBuf,
+    /// False in the build for `--check-memory`, which optimises no crate.
+    pub(crate) has_effect: bool,
 }
 
 impl Optimised {
     pub(crate) fn read(list: PathBuf) -> Self {
         let names = fs::read_dir(&list).into_iter().flatten().flatten().map(|entry| entry.file_name());
-        Self { crates: names.filter_map(|name| name.into_string().ok()).collect(), list }
+        Self { crates: names.filter_map(|name| name.into_string().ok()).collect(), list, has_effect: true }
     }
 
     /// The crates that tests have asked for since the build.

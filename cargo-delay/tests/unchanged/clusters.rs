@@ -239,6 +239,14 @@ async fn a_write_waits_for_its_backoff() {
 }
 
 #[tokio::test]
+async fn has_ended_its_child() {
+    assert!(std::process::Command::new("true").status().unwrap().success());
+    relay("a");
+    faults(Fault::Drop, 1);
+    _ = timeout(SECOND, ask("a", "a")).await;
+}
+
+#[tokio::test]
 async fn partition_on_loopback() {
     faults(Fault::Partition, 1);
     let socket = UdpSocket::bind("127.0.0.1:80").await.unwrap();

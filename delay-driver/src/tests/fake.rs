@@ -188,8 +188,10 @@ pub(super) fn statement(fake: Fake, budget: Budget) -> (Statement, Fake) {
     let mut driver = Driver::new(fake, budget);
     let survey = survey(&mut driver, &[]).unwrap();
     (
-        Statement::new(&survey, &driver.budget, &driver.conditions, &driver.set_aside, |_| Ok("a panic".to_owned()))
-            .unwrap(),
+        Statement::new(&survey, &driver.budget, &driver.conditions, &driver.set_aside, &driver.faults, |_| {
+            Ok("a panic".to_owned())
+        })
+        .unwrap(),
         driver.runner,
     )
 }

@@ -70,7 +70,7 @@ fn search(budget: Budget) -> (String, Vec<(u32, u32)>) {
     let mut survey = Survey::begin(&mut driver, settings(), BTreeSet::new()).unwrap();
     explore(&mut driver, &mut survey).unwrap();
     (
-        Statement::new(&survey, &budget, &driver.conditions, &driver.set_aside, |_| Ok(String::new()))
+        Statement::new(&survey, &budget, &driver.conditions, &driver.set_aside, &driver.faults, |_| Ok(String::new()))
             .unwrap()
             .summary()
             .to_string(),

@@ -2,6 +2,7 @@
 
 mod accepted;
 mod alone;
+mod checks;
 mod clusters;
 mod conditions;
 mod fake;

@@ -59,6 +59,8 @@ pub(crate) struct Memory {
     evidence: Evidence,
     latest: Latest,
     frees: u32,
+    /// How many plain reads and writes the model has seen.
+    accesses: u64,
     has_hooks_in_std: bool,
 }
 
@@ -73,6 +75,7 @@ impl Memory {
             evidence: Evidence::new(scheduler.limits.watched, locate),
             latest: Latest::Other,
             frees: 0,
+            accesses: 0,
             has_hooks_in_std: false,
         };
         memory.switch_to(thread);
@@ -96,6 +99,13 @@ impl Memory {
 
     pub(crate) fn poisons(&self) -> bool {
         self.quarantine.is_some()
+    }
+
+    /// Tells the driver how much the checks have seen.
+    pub(crate) fn report_count(&self, scheduler: &mut Scheduler) {
+        if self.accesses > 0 {
+            scheduler.facts.set(Fact::CheckedAccesses, self.accesses.to_string());
+        }
     }
 
     pub(crate) fn note_hook_in_std(&mut self) {
@@ -168,6 +178,7 @@ impl Memory {
         access: Access,
     ) -> Result<(), UseAfterFree> {
         let action = Action::Plain(access, range.len());
+        self.accesses += u64::from(access != Access::Free);
         let now = self.model.as_ref().map_or_else(Moment::default, |model| model.threads.now());
         let conflict = self.model.as_mut().and_then(|model| model.access(range.clone(), access));
         let is_reported = conflict.map_or(Ok(false), |conflict| self.report(scheduler, conflict, action))?;

@@ -201,7 +201,8 @@ fn random_paths_lead_where_the_kernel_says() {
     for seed in 0..60 {
         let machine = Machine::new("random");
         for (at, link) in (0..).zip(["work/x", "work/y", "work/data/x", "work/data/y", "x"]) {
-            let (random, start) = (mix(seed, at), if mix(at, seed) % 3 == 0 { &machine.root } else { Path::new("") });
+            let (random, start) =
+                (mix(seed, at), if mix(at, seed).is_multiple_of(3) { &machine.root } else { Path::new("") });
             symlink(start.join(random_path(random)), machine.root.join(link)).unwrap();
         }
         let directory = File::open(machine.root.join("work")).unwrap();

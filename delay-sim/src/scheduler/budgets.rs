@@ -13,8 +13,8 @@ pub(crate) struct OutageLimits {
 #[derive(Default)]
 pub(crate) struct Budgets {
     left: BTreeMap<Fault, u32>,
-    /// The kinds that have had a budget above 0, and whether the test has set that itself.
-    allowed: BTreeMap<Fault, bool>,
+    /// The kinds that have had a budget above 0, whether the test has set that itself, and the largest budget.
+    allowed: BTreeMap<Fault, (bool, u32)>,
     /// The kinds that could have come at some call.
     pub(crate) applicable: BTreeSet<Fault>,
     spent: Vec<Fault>,
@@ -30,7 +30,8 @@ pub(crate) struct Budgets {
 impl Budgets {
     pub(super) fn new(settings: &Settings) -> Self {
         let left: BTreeMap<_, _> = settings.faults.iter().copied().collect();
-        let allowed = left.iter().filter(|(_, most)| **most > 0).map(|(fault, _)| (*fault, false)).collect();
+        let allowed =
+            left.iter().filter(|(_, most)| **most > 0).map(|(fault, most)| (*fault, (false, *most))).collect();
         let (allows_unstated_outages, allows_deviations) =
             (!settings.has(Switch::NoOutages), settings.incident.is_none());
         Self { left, allowed, allows_unstated_outages, allows_deviations, ..Self::default() }
@@ -76,13 +77,16 @@ impl Budgets {
     /// The test sets a budget itself.
     pub(crate) fn set(&mut self, fault: Fault, most: u32) {
         self.left.insert(fault, most);
-        self.allowed.extend((most > 0).then_some((fault, true)));
+        if most > 0 {
+            let (is_own, largest) = self.allowed.entry(fault).or_default();
+            (*is_own, *largest) = (true, if *is_own { most.max(*largest) } else { most });
+        }
     }
 
     /// Sets a budget unless `fault` has one already.
     pub(crate) fn set_default(&mut self, fault: Fault, most: u32) {
         if *self.left.entry(fault).or_insert(most) > 0 {
-            self.allowed.entry(fault).or_default();
+            self.allowed.entry(fault).or_insert((false, most));
         }
     }
 
@@ -97,9 +101,9 @@ impl Budgets {
 
     /// The text of `Fact::AllowedFaults`, if any fault was allowed.
     pub(crate) fn allowed_faults(&self) -> Option<String> {
-        let item = |(&fault, &is_own)| {
+        let item = |(&fault, &(is_own, most))| {
             let injected = self.spent.iter().filter(|spent| **spent == fault).count() as u64;
-            AllowedFault { fault, is_own, applies: self.applicable.contains(&fault), injected }.to_string() + "\t"
+            AllowedFault { fault, is_own, most, applies: self.applicable.contains(&fault), injected }.to_string() + "\t"
         };
         (!self.allowed.is_empty()).then(|| self.allowed.iter().map(item).collect())
     }

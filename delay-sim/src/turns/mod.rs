@@ -29,7 +29,14 @@ use crate::{
         gates::Gate,
     },
     memory::Memory,
-    real::{driver, epochs::Epochs, files::Files, guard, output::Output, outside::Outside},
+    real::{
+        driver,
+        epochs::Epochs,
+        files::Files,
+        guard,
+        output::Output,
+        outside::{Outside, children},
+    },
     scheduler::{Scheduler, ShortTurn},
     wire::Fact,
 };
@@ -197,8 +204,12 @@ impl Sim {
 
     /// Answers the request, because the program exits or dies.
     pub(crate) fn answer(&mut self) {
+        if self.outside.has_started_child && children::exist() {
+            self.scheduler.facts.learn(Fact::HasLastingChild, "");
+        }
         self.outside.send_last_requests(self.scheduler, self.devices);
         self.outside.clean_up(self.scheduler, self.devices);
+        self.memory.report_count(self.scheduler);
         driver::reply(self.scheduler, self.devices);
     }
 

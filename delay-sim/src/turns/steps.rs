@@ -11,6 +11,10 @@ use crate::{
 impl Sim {
     /// The step before a call that concerns a child. A child can use any file or pipe.
     pub(crate) fn before_child_use(&mut self) {
+        self.scheduler.facts.learn(Fact::HasChildren, "");
+        if self.devices.hosts.has_nodes() {
+            self.scheduler.facts.learn(Fact::HasLastingChild, "");
+        }
         self.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), FILES);
         self.touch(FILES, Use::Write);
         self.touch(SOCKETS, Use::Write);

@@ -71,6 +71,10 @@ named! {
         Overlaps = "overlaps",
         /// A task was late. With the milliseconds.
         IsLate = "is-late",
+        /// The test has started a child process.
+        HasChildren = "has-children",
+        /// A child process has not been waited for before the first node has started, or before the end of the execution.
+        HasLastingChild = "has-lasting-child",
         /// A delayed child process has stayed stopped while the test slept.
         HasLateChild = "has-late-child",
         /// A child process that was to be delayed has ended before the simulator could stop it.
@@ -116,6 +120,8 @@ named! {
         DataRace = "data-race",
         /// It has ended at a use of freed memory, or at a second free. With the [`Culprit`](super::Culprit).
         UsesFreedMemory = "uses-freed-memory",
+        /// With the number of plain accesses that the checks of memory have seen, if there were any.
+        CheckedAccesses = "checked-accesses",
         /// An atomic load has returned an older value than the newest one.
         ReadsStale = "reads-stale",
         /// The workspace's code has used an atomic with another ordering than `SeqCst`, beside other threads or tasks.
@@ -224,6 +230,8 @@ record! {
         fault: Fault,
         /// The test has set the budget itself.
         is_own: bool,
+        /// The largest budget. If the test has set its own, the settings' budget does not count.
+        most: u32,
         /// The fault could have come at some call.
         applies: bool,
         injected: u64,

@@ -2,9 +2,6 @@
 //!
 //! The hooks on atomic operations are inserted before any optimisation, so both binaries call the same hooks. The stacks differ,
 //! so the fast build runs only the schedules that need no stack. Reports, traces and pins always come from the ordinary build.
-//!
-//! Both builds share one target directory. They differ in one key of cargo's profile, which build scripts and macros do not
-//! inherit. So cargo keeps two copies of each crate under test, and compiles and runs each build script only once.
 
 use crate::{
     build::{self, binary::TestBinary, instrument, workspace::Workspace, wrapper::NO_LINTS},
@@ -16,9 +13,6 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
 };
-
-/// The `codegen-units` by which the wrapper of rustc recognises a crate of the fast build. No real profile has this number.
-pub(super) const MARKER: &str = "40503";
 
 /// The flags with which the fast build optimises a crate. A dependency gets one codegen unit, which allows the most inlining.
 /// A local crate gets several units, so that an edit recompiles only some of them.
@@ -70,12 +64,14 @@ pub(super) fn build(
     let targets = workspace.targets().filter(|(package, it)| is_wanted(build::binary_id(package, &it.name, &it.kind)));
     let mut arguments = arguments.clone();
     arguments.select(&targets.map(|(_, target)| target).collect::<Vec<_>>());
-    let mut command = cargo(&arguments);
-    command.arg(format!("--config=profile.{}.codegen-units={MARKER}", arguments.profile()));
-    for fast in build::binaries(workspace, &build::run_cargo(command)?, &arguments, |_| true) {
+    for fast in build::binaries(workspace, &build::run_cargo(cargo(&arguments))?, &arguments, |_| true) {
         if let Some(TestBinary { path, .. }) = ordinary.iter().find(|binary| binary.id == fast.id) {
-            replace_link(path.as_ref(), fast.path.as_ref())
-                .map_err(|error| Error::File { path: path.into(), error })?;
+            let linked = if *path == fast.path {
+                Err(io::ErrorKind::AlreadyExists.into())
+            } else {
+                replace_link(path.as_ref(), fast.path.as_ref())
+            };
+            linked.map_err(|error| Error::File { path: path.into(), error })?;
         }
     }
     Ok(())

@@ -4,14 +4,14 @@
 //! libtest hold LLVM bitcode beside their machine code. The toolchain's own `rust-lld` compiles that bitcode again with the hooks. The
 //! resulting object precedes std in the link, so the linker takes nothing from the original libraries.
 //!
-//! This build shares the target directory of the ordinary one, in the same way as the fast build (`fast.rs`). Both have the same steps.
+//! No crate is optimised, whatever its profile says. The optimiser removes accesses, and adds loads that would look like data races.
 
 use crate::build::{
     cache,
     cargo_config::CargoConfig,
     instrument::{HOOKED, ONLY_ATOMICS, OPERATIONS},
     toolchain::Toolchain,
-    wrapper::{is_local, is_optimised, links, write},
+    wrapper::{is_local, links, write},
 };
 use delay_binaries::{files::bitcode, unsafe_code::PORTABLE_UNDER_MIRI};
 use std::{
@@ -21,9 +21,6 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
 };
-
-/// The `codegen-units` by which the wrapper of rustc recognises a crate of this build. No real profile has this number.
-pub(super) const MARKER: &str = "40504";
 
 /// The object with hooks, in the directory `build`, which is emptied when the toolchain changes.
 const STD_OBJECT: &str = "hooked-std.o";
@@ -53,14 +50,10 @@ pub(super) fn adapt(words: &mut Vec<OsString>, directory: &Path) {
     }
 }
 
-/// Changes the simulator's `flags` for the crate of `words` to hook its plain accesses too.
-///
-/// An optimised crate keeps its flags. The optimiser adds loads whose values are never used, and those would look like data races.
-pub(super) fn hook_plain_accesses(words: &[OsString], flags: &mut Vec<String>) {
-    if !is_optimised(words) {
-        flags.retain(|flag| !HOOKED.contains(&flag.as_str()) && flag != "-Cpasses=forceattrs");
-        flags.extend(PLAIN_HOOKS.map(str::to_owned));
-    }
+/// Changes the simulator's `flags` for a crate to hook its plain accesses too.
+pub(super) fn hook_plain_accesses(flags: &mut Vec<String>) {
+    flags.retain(|flag| !HOOKED.contains(&flag.as_str()) && flag != "-Cpasses=forceattrs");
+    flags.extend(PLAIN_HOOKS.map(str::to_owned));
 }
 
 /// Puts std with hooks into `directory`, unless it is there. The error says why this toolchain cannot do that, as the end of a sentence.

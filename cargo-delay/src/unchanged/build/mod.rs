@@ -2,6 +2,7 @@
 
 mod dep_info;
 pub(super) mod fast;
+mod kind;
 mod libraries;
 pub(crate) mod lockfile;
 pub(super) mod memory;
@@ -17,6 +18,7 @@ use crate::{
     exit::error::Error,
     suite::job::Optimised,
 };
+use kind::BuildKind;
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
 use simulator::Simulator;
@@ -51,11 +53,10 @@ pub(super) fn build(
     let moved_lockfile = workspace.config.lockfile.clone().filter(|_| toolchain.can_move_lockfile());
     let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, directory, arguments)?;
     let memory_hooks = arguments.checks_memory.then(|| memory::prepare_std(directory, &workspace.config, toolchain));
-    let cargo = |arguments: &CargoArgs| {
+    let kind = if memory_hooks == Some(Ok(())) { BuildKind::Memory } else { BuildKind::Ordinary };
+    let cargo = |kind: BuildKind, arguments: &CargoArgs| {
         let mut command = wrapped.cargo(packages, arguments, output);
-        if memory_hooks == Some(Ok(())) {
-            command.arg(format!("--config=profile.{}.codegen-units={}", arguments.profile(), memory::MARKER));
-        }
+        kind.select(&mut command, arguments);
         command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
         command.envs(libraries::variables());
         let hot = Optimised::read(optimise::list(directory)).crates;
@@ -63,7 +64,7 @@ pub(super) fn build(
         command
     };
     let simulator = Simulator { directory, config: &workspace.config, toolchain, arguments };
-    let products = simulator.build_beside(output, || build::run_cargo(cargo(arguments)))?;
+    let products = simulator.build_beside(output, || build::run_cargo(cargo(kind, arguments)))?;
     // The proof comes last, because the probe needs the simulator.
     wrapped.prove(&probe::PROBE, arguments, &[(&optimise::variable(probe::HOT_CRATE), optimise::HOT)])?;
     let mut binaries = build::binaries(workspace, &products, arguments, |_| true);
@@ -74,15 +75,17 @@ pub(super) fn build(
         }
     }
     let slow: Vec<_> = binaries.iter().filter(|binary| arguments.fast_binaries.contains(&binary.id)).collect();
-    if !slow.is_empty() && fast::build(workspace, &slow, arguments, cargo).is_err() {
+    if !slow.is_empty() && fast::build(workspace, &slow, arguments, |it| cargo(BuildKind::Fast, it)).is_err() {
         eprintln!("warning: the fast build has failed, so random incidents run in the ordinary build, which is slower");
+        // If the user's profile sets the codegen units of all packages, the fast build has replaced the ordinary binary.
+        build::run_cargo(cargo(kind, arguments))?;
     }
     // The snapshots of these tests are the user's own, so insta's diff is the best account of a failure.
     for binary in &mut binaries {
         binary.variables.retain(|(name, _)| name != build::INSTA_OUTPUT);
     }
     // The build may have added to the list.
-    let optimised = Optimised::read(optimise::list(directory));
+    let optimised = Optimised { has_effect: kind == BuildKind::Ordinary, ..Optimised::read(optimise::list(directory)) };
     Ok(Built {
         binaries,
         replaced_tokio: lockfile.replaced_tokio.clone(),

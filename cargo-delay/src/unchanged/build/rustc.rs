@@ -6,6 +6,7 @@
 use super::{
     dep_info::{self, Correction},
     fast,
+    kind::{BuildKind, KIND_ENV},
     libraries::{self, Library},
     memory, optimise, patch,
 };
@@ -38,7 +39,7 @@ pub(crate) const LIBRARY: &str = "libdelay_sim.so";
 pub(super) const SIMULATOR_LOCK: &str = "sim/lock";
 
 /// Raise this when the wrapper builds differently with the same flags and hooks, so that earlier builds are discarded.
-pub(super) const REVISION: u32 = 6;
+pub(super) const REVISION: u32 = 7;
 
 /// From this minor version on, the multi-threaded runtime needs no further dependency, so it can be turned on here.
 const SELF_CONTAINED_MINOR: u32 = 39;
@@ -120,9 +121,10 @@ fn link_statically(words: &mut Vec<OsString>) {
 }
 
 /// Settles the optimisation, the assertions and the libraries of a crate under test. Returns the flags that have to come last.
-fn instrument(words: &mut Vec<OsString>, directory: &Path) -> Vec<String> {
+fn instrument(words: &mut Vec<OsString>, directory: &Path, kind: BuildKind) -> Vec<String> {
     // Inlined into the runtime, a task's code would count as tokio's and get no delays. Other dependencies stay optimised.
-    if is_local(words) || value(words, "--crate-name") == Some("tokio") || has(words, "/libtokio-") {
+    let has_tasks = is_local(words) || value(words, "--crate-name") == Some("tokio") || has(words, "/libtokio-");
+    if has_tasks || kind == BuildKind::Memory {
         keep_assertions(words);
         words.push("-Copt-level=0".into());
     }
@@ -162,19 +164,20 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     let mut corrections: Vec<_> =
         copied.iter().chain(&hooked).map(|[original, copy]| Correction::Copied { original, copy }).collect();
     corrections.extend(stamp.iter().map(|(name, value)| Correction::Variable { name, value: Some(value) }));
-    let host_flags = env::var(HOST_FLAGS_ENV).unwrap_or_default();
+    let (host_flags, kind_value) = (env::var(HOST_FLAGS_ENV).unwrap_or_default(), env::var(KIND_ENV).ok());
     let hot_variable = optimise::variable(value(&words, "--crate-name").unwrap_or_default());
     let (mut hot_value, mut is_compiled, mut fallback) = (env::var(&hot_variable).ok(), false, None);
     if is_under_test {
-        let mut flags = instrument(&mut words, directory);
-        let checks_memory = codegen_option(&words, "codegen-units") == Some(memory::MARKER);
-        if checks_memory {
-            memory::adapt(&mut words, directory);
-        }
+        let kind = BuildKind::of_this_call();
+        corrections.push(Correction::Variable { name: KIND_ENV, value: kind_value.as_deref() });
+        let mut flags = instrument(&mut words, directory, kind);
         if dep_info.is_some() && links(&words) {
             File::open(directory.join(SIMULATOR_LOCK)).map_or(Ok(()), |lock| lock.lock_shared())?;
         }
-        if codegen_option(&words, "codegen-units") == Some(fast::MARKER) {
+        if kind == BuildKind::Memory {
+            memory::adapt(&mut words, directory);
+            memory::hook_plain_accesses(&mut flags);
+        } else if kind == BuildKind::Fast {
             if !is_optimised(&words) {
                 keep_assertions(&mut words);
                 flags.splice(..0, fast::flags(is_local(&words)));
@@ -190,9 +193,6 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
                 fallback = optimise::compile(&words, &flags)?.err();
                 is_compiled = fallback.is_none();
             }
-        }
-        if checks_memory {
-            memory::hook_plain_accesses(&words, &mut flags);
         }
         words.extend(flags.into_iter().map(Into::into));
     } else if dep_info.is_some() {
@@ -230,7 +230,7 @@ mod tests {
             ("-C opt-level=3 --cfg feature=debug-assertions", true),
         ] {
             let mut words: Vec<OsString> = format!("rustc {flags}").split_whitespace().map(Into::into).collect();
-            instrument(&mut words, Path::new("sim"));
+            instrument(&mut words, Path::new("sim"), BuildKind::Ordinary);
             assert_eq!(words.contains(&"-Cdebug-assertions=off".into()), turns_off, "{flags}");
         }
     }

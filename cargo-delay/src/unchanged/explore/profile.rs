@@ -25,7 +25,9 @@ impl Session {
             (!first.candidates.is_empty() || first.has(Fact::HasTasks)) && self.driver.budget.samples.is_none();
         // A cluster gets a fast build instead, in which all crates are optimised.
         let needs_many = needs_many && !random_incidents::is_cluster(first);
-        let Some(optimised) = self.job.optimised.as_ref().filter(|_| needs_many) else { return Ok(false) };
+        let Some(optimised) = self.job.optimised.as_ref().filter(|it| needs_many && it.has_effect) else {
+            return Ok(false);
+        };
         let mut hot = self.hot_dependencies(first)?;
         hot.retain(|krate| !optimised.crates.contains(krate));
         fs::create_dir_all(&optimised.list)?;

@@ -193,7 +193,9 @@ impl Session {
                 .lines
                 .push(format!("{} began from a copy of the started cluster", count(*copied_starts, "incident")));
         }
-        statement.lines.extend(has_start_differed.then(|| STARTS_DIFFER.to_owned()));
+        if *has_start_differed {
+            statement.add_note(STARTS_DIFFER);
+        }
         if *fast_executions > 0 {
             statement.lines.push(format!("the fast build ran {}", count(*fast_executions, "execution")));
         }
@@ -213,7 +215,10 @@ impl Session {
         }
         let (budget, conditions, policy) = (self.driver.budget, self.driver.conditions.clone(), &self.job.policy);
         let set_aside = self.driver.set_aside.clone();
-        let mut statement = Statement::new(&survey, &budget, &conditions, &set_aside, |schedule| self.title(schedule))?;
+        let wants_checks = policy.settings.parse().is_ok_and(|settings: Settings| settings.checks_memory());
+        survey.memory_obstacle = self.job.memory_obstacle.clone().filter(|_| wants_checks);
+        let faults = self.driver.faults.clone();
+        let mut statement = Statement::new(&survey, &budget, &conditions, &set_aside, &faults, |it| self.title(it))?;
         statement.add_accepted(&policy.accepted);
         let accepted = self.driver.accepted.results(&survey.requested);
         let found: Vec<_> = accepted.iter().filter(|(_, is_found)| *is_found).map(|(name, _)| name.as_str()).collect();
@@ -221,13 +226,8 @@ impl Session {
         for (name, is_found) in accepted {
             self.emitter.send(Event::Accepted { name, is_found });
         }
-        statement.add_faults(&self.driver.faults);
-        let wants_checks = policy.settings.parse().is_ok_and(|settings: Settings| settings.checks_memory());
-        statement.add_memory(
-            &survey,
-            self.job.has_unsafe,
-            self.job.memory_obstacle.as_deref().filter(|_| wants_checks),
-        );
+        statement.add_faults(&faults);
+        statement.add_memory(&survey, self.job.has_unsafe);
         statement.lines.extend(self.name_excused_failures()?);
         statement
             .lines

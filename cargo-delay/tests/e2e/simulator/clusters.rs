@@ -94,6 +94,12 @@ fn faults_that_apply_nowhere_are_named() {
 }
 
 #[test]
+fn a_child_of_the_set_up_keeps_the_incidents_and_an_ignored_flag_is_named() {
+    let outcome = explore("30", "has_ended_its_child --faults drop=2").ends_with(0);
+    outcome.says(&["PASS", "30 incidents", "`drop=2` was ignored", "child processes ran for real"]);
+}
+
+#[test]
 fn the_count_of_faults_is_what_the_program_has_seen() {
     // The program writes to this file, which lies outside its checkout so that every schedule's entry stays. So none of its executions may run ahead on the second core.
     SERVICE.write("../losses", "");

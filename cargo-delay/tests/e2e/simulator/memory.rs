@@ -21,6 +21,27 @@ const OWN_ALLOCATOR: &str = "
     #[test]
     fn allocates() {}";
 
+const SLOT: &str = "
+    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+    static mut VALUE: u32 = 0;
+    static IS_SET: AtomicBool = AtomicBool::new(false);
+    pub fn set() { unsafe { VALUE = 1 }; IS_SET.store(true, Relaxed) }
+    pub fn get() -> u32 { if IS_SET.load(Relaxed) { unsafe { VALUE } } else { 0 } }";
+
+#[test]
+fn the_users_profile_hides_no_data_race() {
+    let slot = Project::without_delay("slot", SLOT, "");
+    let tests = "#[test] fn races() { let thread = std::thread::spawn(slot::set); slot::get(); thread.join().unwrap() }\n\
+                 #[test] fn is_empty() {}";
+    let project =
+        Project::without_delay("slot-user", tests, &format!("slot = {{ path = '{}' }}", slot.path("").display()));
+    let profile = "[profile.dev.package.slot]\nopt-level = 3\ncodegen-units = 1\n";
+    project.write("Cargo.toml", &(project.read("Cargo.toml") + profile));
+    // The dependency's files have the same names in both builds.
+    project.delay(&["test", "--samples", "20"]).ends_with(0).says(&["2 passed"]);
+    project.delay(&["test", "--samples", "20", "--check-memory"]).says(&["races: data-race", "1 passed"]);
+}
+
 #[test]
 fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
     let chapter = include_str!("../../../../docs/guide/unsafe-code.md");
@@ -53,7 +74,8 @@ fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
         "races_under_a_read_lock: data-race",
         "data race in Shared::increment",
         "nothing orders these two accesses",
-        "the test has an allocator of its own",
+        "OPEN",
+        "the test has an allocator",
         "3 with a risk",
     ]);
     run("test --check-memory --samples 400 fails_reading")

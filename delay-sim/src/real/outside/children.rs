@@ -32,6 +32,15 @@ pub(crate) fn kill_all() {
     }
 }
 
+/// Whether this process has a child that nobody has waited for.
+pub(crate) fn exist() -> bool {
+    // SAFETY: zeros are a valid value, and the call writes only that.
+    unsafe {
+        let mut info: libc::siginfo_t = mem::zeroed();
+        libc::waitid(libc::P_ALL, 0, &raw mut info, libc::WEXITED | libc::WNOHANG | libc::WNOWAIT) == 0
+    }
+}
+
 /// Whether `waitid` with these arguments would return at once.
 pub(crate) fn is_wait_over(kind: libc::idtype_t, id: libc::id_t, options: i32) -> bool {
     // SAFETY: zeros are a valid value, and the call writes only that.
