@@ -24,6 +24,8 @@ const NO_INCIDENTS: &str = "no random incident ran, because the clock of a real 
                             follow its outages; end such work before the first `Node` starts";
 const NODES_WITHOUT_FAULTS: &str = "its nodes had no random faults; allow some with `faults` or --faults";
 const CHILDREN: &str = "child processes ran for real, so the races inside them were not explored";
+const FILES_STAY: &str =
+    "its changes outside TMPDIR and the workspace were not reset, so a race to create those files can be missed";
 const OTHER_ALLOCATOR: &str = "the test has an allocator of its own; use the system's allocator in tests";
 const NO_ACCESSES: &str = "no plain access has reached the checks; does a wrapper of rustc drop `-C` flags?";
 
@@ -107,6 +109,10 @@ impl Account<'_> {
                 let mut row = self.searches(&self.survey.as_written, "", &[]);
                 row.gaps.extend(open_if(self.survey.sleeps_too_long, SLEEPS_TOO_LONG));
                 row.gaps.extend(open_if(first.has(Fact::IsTooLong), TOO_LONG));
+                let has_later_schedules = self.survey.searches().next().is_some();
+                row.gaps.extend(
+                    (first.has(Fact::LeavesFiles) && has_later_schedules).then(|| Gap::Note(FILES_STAY.to_owned())),
+                );
                 row
             }
             Check::Risk(Risk::Flavor) => {

@@ -294,7 +294,7 @@ impl Survey {
     ) -> Result<Finding, Stop> {
         let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::Unconfirmed)?;
         // A broken server makes every schedule fail, and so can the data or the files that earlier schedules have left.
-        if self.first.has(Fact::UsesServer) || self.first.has(Fact::SharesFiles) {
+        if self.first.has(Fact::UsesServer) || self.first.has(Fact::LeavesFiles) {
             driver.check_default(&self.default)?;
         }
         if self.requested.has(Switch::DataRaces) {

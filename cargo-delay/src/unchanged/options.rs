@@ -18,7 +18,7 @@ use std::time::Duration;
 const RUN_BUDGET: Duration = Duration::from_mins(5);
 
 impl ServerArgs {
-    /// Tells each unchanged test the servers that the flags and the file name, and its disposable paths.
+    /// Gives each unchanged test its servers, from the flags and the settings file, and its disposable paths.
     fn apply(&self, file: &SettingsFile<'_>, tests: &mut [Test]) {
         let directory = std::env::current_dir().unwrap_or_default();
         let flags: Vec<_> = self.addresses.iter().map(|address| address.clone().relative_to(&directory)).collect();

@@ -73,7 +73,7 @@ pub(super) struct Entry {
     /// With `true`, like `--check-memory`.
     check_memory: Option<bool>,
     /// A list of files and directories that schedules may change in place, for example `["/tmp/cache", "~/.cache/app"]`. Their contents
-    /// can be lost. A relative path begins at the workspace.
+    /// can be lost. A relative path begins at the workspace. Globs and variables are not expanded.
     #[serde(default)]
     disposable_paths: Vec<DisposablePath>,
     /// A list of single findings that the search passes over, as their reports name them.

@@ -274,6 +274,14 @@ fn at_home_appends_and_takes_that_back() {
 }
 
 #[test]
+fn at_home_appends_for_its_child() {
+    let saved = fs::read(home("profile")).unwrap();
+    append(&home("profile"), "line").unwrap();
+    assert!(Command::new("grep").arg("line").arg(home("profile")).status().unwrap().success());
+    fs::write(home("profile"), saved).unwrap();
+}
+
+#[test]
 fn at_home_has_a_child_that_overwrites() {
     let saved = fs::read(home("tool")).unwrap();
     assert!(Command::new("env").args(["-i", "/bin/sh", "-c", r#"echo reset >"$0""#]).arg(home("tool")).status().unwrap().success());
@@ -281,10 +289,29 @@ fn at_home_has_a_child_that_overwrites() {
     fs::write(home("tool"), saved).unwrap();
 }
 
-/// The plain run finds the lock of the schedule that was stopped.
+/// A schedule that is stopped must not leave its lock to the plain run.
 #[test]
 fn at_home_takes_a_lock_first() {
     File::create_new(home("lock")).unwrap();
     drop(SetAside::new(home("settings")));
     fs::remove_file(home("lock")).unwrap();
+}
+
+/// A schedule that fails must not leave its directories to the next one.
+#[test]
+fn cleans_up_on_its_last_line() {
+    let directories = [home("work"), env::current_exe().unwrap().with_file_name("work-of-user-files")];
+    for directory in &directories {
+        fs::create_dir(directory).and_then(|()| fs::write(directory.join("a"), "")).unwrap();
+    }
+    assert!(!loses_an_update(), "an update is lost");
+    directories.iter().try_for_each(fs::remove_dir_all).unwrap();
+}
+
+/// The child has to see the new file, which stays.
+#[test]
+fn shows_a_new_file_to_its_child() {
+    fs::write(home("new"), "").unwrap();
+    assert!(Command::new("cat").arg(home("new")).status().unwrap().success());
+    loses_an_update();
 }

@@ -437,7 +437,7 @@ wrap! {
         fchmod::real(fd, mode)
     }
 
-    fn opendir(sim, path: *const c_char) -> *mut libc::DIR as Stat {
+    fn opendir(sim, path: *const c_char) -> *mut libc::DIR as Opendir {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         libc::opendir(path)
     }

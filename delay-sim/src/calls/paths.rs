@@ -25,7 +25,7 @@ macro_rules! guard {
 guard! {
     Stat [chdir] (path: *const c_char => i32);
     Stat [access, eaccess, euidaccess, statfs, statfs64, statvfs, statvfs64] (path: *const c_char, a: usize => i32);
-    Stat [scandir, scandir64] (path: *const c_char, a: usize, b: usize, c: usize => i32);
+    Opendir [scandir, scandir64] (path: *const c_char, a: usize, b: usize, c: usize => i32);
     Stat [getxattr, listxattr] (path: *const c_char, a: usize, b: usize, c: usize => isize);
     Lstat [lgetxattr, llistxattr] (path: *const c_char, a: usize, b: usize, c: usize => isize);
     Fstatat [faccessat] (directory: i32, path: *const c_char, a: usize, flags: i32 => i32);

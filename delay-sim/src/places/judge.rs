@@ -1,9 +1,10 @@
 //! Decides what becomes of a call on a path: whether the call is made, and on which real file. `mod.rs` has the rules.
 
 pub(crate) use super::walk::Caller;
-use super::{Place, Places, REHEARSAL_EXTENSION, SETTING, walk::Entry};
-use crate::wire::mix_bytes;
+use super::{Place, Places, SETTING, walk::Entry};
+use crate::wire::{Fact, mix_bytes};
 use std::{
+    collections::BTreeMap,
     fs::{self, FileType},
     io,
     os::unix::{
@@ -11,19 +12,21 @@ use std::{
         fs::{FileTypeExt as _, lchown, symlink},
     },
     path::{Path, PathBuf},
-    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    sync::{
+        Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
 };
 
 /// A larger file is not copied for a rehearsal. It is a log or a data set, which no test restores.
 const REHEARSAL_BYTES_MAX: u64 = 256 << 20;
 
-/// The extension of the symbolic link beside the copy of a rehearsal. The link leads to the user's file.
-const ORIGINAL_EXTENSION: &str = "original";
-
 /// What a call does to a file that exists.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Effect {
     None,
+    /// The call changes nothing, but shows the entries of a directory.
+    Lists,
     Appends,
     /// The call changes the contents or the metadata, or gives the file another name through which it can be changed.
     Overwrites,
@@ -43,7 +46,7 @@ pub(crate) struct Access {
 
 impl Access {
     pub(crate) fn may_change(self) -> bool {
-        self.creates || self.effect != Effect::None
+        self.creates || !matches!(self.effect, Effect::None | Effect::Lists)
     }
 }
 
@@ -54,18 +57,32 @@ pub(crate) enum Denial {
     Error(i32),
     /// The call would change this path of the workspace, which has not been copied.
     NeedsCopy(PathBuf),
+    /// The test is about to start a child or to list a directory, and its new files would be missing there.
+    NeedsRealFiles,
     /// Exploring the test would endanger the user's files. The text is the reason for the `OPEN` result.
     Unsafe(String),
+}
+
+/// The private file or directory that takes the place of a path during a rehearsal.
+#[derive(Clone)]
+pub(super) struct StandIn {
+    pub(super) real: PathBuf,
+    /// True if the test has created the path. Otherwise the stand-in is a copy of a user's file, to which the test appends.
+    is_new: bool,
 }
 
 /// Applies the rules during one execution.
 #[derive(Default)]
 pub(crate) struct Judge {
     pub(crate) places: Places,
-    /// True once the execution has changed a file that later executions will see.
-    pub(crate) has_lasting_change: AtomicBool,
-    /// True once an append has gone to a copy of its file. See [`Places::may_append`].
-    pub(crate) is_rehearsal: AtomicBool,
+    stand_ins: Mutex<BTreeMap<PathBuf, StandIn>>,
+    /// True once there is a stand-in.
+    is_rehearsal: AtomicBool,
+    /// The first file to which an append was rehearsed.
+    appended: OnceLock<PathBuf>,
+    /// True once the execution has changed a real file that later executions will see.
+    has_lasting_change: AtomicBool,
+    has_child: AtomicBool,
 }
 
 /// Writing to one of these changes no file.
@@ -83,6 +100,10 @@ fn with_ending_of(path: &[u8], real: PathBuf) -> PathBuf {
 }
 
 impl Judge {
+    pub(crate) fn new(places: Places) -> Self {
+        Self { places, ..Self::default() }
+    }
+
     /// Whether some paths lead to other files than the kernel would find.
     pub(crate) fn redirects(&self) -> bool {
         self.places.copy.is_some() || self.is_rehearsal.load(Relaxed)
@@ -97,36 +118,73 @@ impl Judge {
         access: Access,
     ) -> Result<Option<PathBuf>, Denial> {
         let follows = access.follows || path.ends_with(b"/") && !access.creates && access.effect != Effect::Unlinks;
-        let Some(entry) = self.places.walk(caller, directory, path, follows).map_err(Denial::Error)? else {
+        let Some(entry) = self.walk(caller, directory, path, follows).map_err(Denial::Error)? else {
             return Ok(None);
         };
         let is_change = match (entry.kind, access.effect) {
             (None, _) => access.creates,
-            (Some(_), Effect::None) => false,
+            (Some(_), Effect::Lists) if self.has_new_stand_in(|path| path.parent() == Some(&entry.path)) => {
+                return Err(Denial::NeedsRealFiles);
+            }
+            (Some(_), Effect::None | Effect::Lists) => false,
             (Some(kind), Effect::Appends | Effect::Overwrites) => !is_stream(kind),
             (Some(_), Effect::Unlinks) => true,
         };
         match self.places.of(&entry.path) {
             _ if !is_change => {}
-            Place::Private => self.check_private(caller, &entry, access.effect)?,
-            Place::Disposable => self.has_lasting_change.store(true, Relaxed),
+            Place::Private => {}
             Place::Workspace => self.check_in_workspace(caller, &entry, access.effect)?,
+            _ if self.stand_in_above(&entry.path).is_some_and(|(_, it)| it.is_new) => {}
+            _ if entry.kind.is_none() && self.rehearses_creations() => drop(self.add_stand_in(&entry.path, true)),
+            Place::Disposable => self.has_lasting_change.store(true, Relaxed),
             Place::Outside => self.check_outside(caller, &entry, access.effect)?,
         }
-        let rehearsed = self.is_rehearsal.load(Relaxed).then(|| self.rehearsal_copy(&entry.path));
-        let copied = || self.places.copy.as_ref().filter(|_| entry.has_passed_workspace);
-        let real = rehearsed.filter(|copy| copy.exists());
-        let real = real.or_else(|| copied().map(|_| self.places.real(&entry.path).into_owned()));
-        Ok(real.filter(|_| !path.is_empty()).map(|real| with_ending_of(path, real)))
+        let is_redirected = self.redirects() && !path.is_empty();
+        Ok(is_redirected.then(|| with_ending_of(path, self.real(&entry.path).into_owned())))
     }
 
-    /// The test can reach the copy of a rehearsal through its descriptor, for example to cut off what it has appended.
-    fn check_private(&self, caller: Caller, entry: &Entry, effect: Effect) -> Result<(), Denial> {
-        if effect == Effect::Appends || entry.path.parent() != Some(&self.places.records) {
-            return Ok(());
-        }
-        let original = entry.path.with_extension(ORIGINAL_EXTENSION).read_link();
-        Err(self.refusal(caller, original.as_ref().unwrap_or(&entry.path)))
+    /// A child cannot see a stand-in. And after a change to a real file, the test may be about to move that file to the new name.
+    fn rehearses_creations(&self) -> bool {
+        !self.places.may_create && !self.has_child.load(Relaxed) && !self.has_lasting_change.load(Relaxed)
+    }
+
+    pub(super) fn stand_ins(&self) -> MutexGuard<'_, BTreeMap<PathBuf, StandIn>> {
+        self.stand_ins.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the test has created a stand-in for a path that is `wanted`.
+    fn has_new_stand_in(&self, wanted: impl Fn(&Path) -> bool) -> bool {
+        self.is_rehearsal.load(Relaxed) && self.stand_ins().iter().any(|(path, it)| it.is_new && wanted(path))
+    }
+
+    /// The ancestor of `path` that has a stand-in, and that stand-in.
+    pub(super) fn stand_in_above<'a>(&self, path: &'a Path) -> Option<(&'a Path, StandIn)> {
+        let stand_ins = self.is_rehearsal.load(Relaxed).then(|| self.stand_ins())?;
+        path.ancestors().find_map(|ancestor| Some((ancestor, stand_ins.get(ancestor)?.clone())))
+    }
+
+    /// Returns the real path of the stand-in, which does not exist yet. It keeps the file name of `path`, which reports show.
+    fn add_stand_in(&self, path: &Path, is_new: bool) -> PathBuf {
+        let mut stand_ins = self.stand_ins();
+        let directory = self.places.stand_ins.join(stand_ins.len().to_string());
+        // Without the directory, the test's call fails.
+        _ = fs::create_dir_all(&directory);
+        let real = directory.join(path.file_name().unwrap_or_default());
+        stand_ins.insert(path.to_owned(), StandIn { real: real.clone(), is_new });
+        self.is_rehearsal.store(true, Relaxed);
+        real
+    }
+
+    /// What the execution has done with files so far.
+    pub(crate) fn facts(&self) -> impl Iterator<Item = (Fact, String)> + use<> {
+        let (is_rehearsal, is_lasting) = (self.is_rehearsal.load(Relaxed), self.has_lasting_change.load(Relaxed));
+        let facts = [
+            (Fact::SharesFiles, is_rehearsal || is_lasting),
+            (Fact::LeavesFiles, is_lasting),
+            (Fact::RehearsesCreation, self.has_new_stand_in(|_| true)),
+        ];
+        let append = self.appended.get().map(|path| (Fact::RehearsesAppend, self.places.shown(path)));
+        facts.into_iter().filter(|(_, holds)| *holds).map(|(fact, _)| (fact, String::new())).chain(append)
     }
 
     fn check_in_workspace(&self, caller: Caller, entry: &Entry, effect: Effect) -> Result<(), Denial> {
@@ -138,7 +196,7 @@ impl Judge {
             Some(copy) if !(copy.lacks(path) || is_unlinked && copy.holes_in(path).next().is_some()) => {
                 // This sets only the time of the last status change, by which cargo-delay finds the files to reset. On some file
                 // systems a store to a memory map leaves no other sign.
-                _ = lchown(self.places.real(path), None, None);
+                _ = lchown(self.real(path), None, None);
                 Ok(())
             }
             _ => Err(Denial::NeedsCopy(path.clone())),
@@ -153,9 +211,9 @@ impl Judge {
             // Without the record, the test is only stopped sooner.
             (None, _) => _ = symlink(path, self.record_of(path)),
             (_, Effect::Appends) if self.places.may_append => {}
-            // The paths of a child cannot be redirected, so its appends cannot be rehearsed.
+            // Only the test's own append can go to a stand-in, so that of a child is refused below.
             (_, Effect::Appends) if caller == Caller::Test => {
-                self.rehearse_append(path).map_err(|_| self.refusal(caller, path))?;
+                return self.rehearse_append(path).map_err(|_| self.refusal(caller, path));
             }
             _ => return Err(self.refusal(caller, path)),
         }
@@ -167,17 +225,11 @@ impl Judge {
         self.places.records.join(format!("{:016x}", mix_bytes(0, path.as_os_str().as_bytes())))
     }
 
-    fn rehearsal_copy(&self, path: &Path) -> PathBuf {
-        self.record_of(path).with_extension(REHEARSAL_EXTENSION)
-    }
-
     fn rehearse_append(&self, path: &Path) -> io::Result<()> {
-        let copy = self.rehearsal_copy(path);
-        if !copy.exists() && path.metadata()?.len() <= REHEARSAL_BYTES_MAX {
-            _ = symlink(path, copy.with_extension(ORIGINAL_EXTENSION));
-            fs::copy(path, copy)?;
+        if self.stand_in_above(path).is_none() && path.metadata()?.len() <= REHEARSAL_BYTES_MAX {
+            fs::copy(path, self.add_stand_in(path, false))?;
         }
-        self.is_rehearsal.store(true, Relaxed);
+        self.appended.get_or_init(|| path.to_owned());
         Ok(())
     }
 
@@ -188,6 +240,10 @@ impl Judge {
 
     /// Fails if a child process would not see the files that the test sees.
     pub(crate) fn check_start_of_child(&self) -> Result<(), Denial> {
+        self.has_child.store(true, Relaxed);
+        if self.has_new_stand_in(|_| true) {
+            return Err(Denial::NeedsRealFiles);
+        }
         let Some(copy) = &self.places.copy else { return Ok(()) };
         Err(Denial::Unsafe(format!(
             "it changes {}, which is not among the {SETTING}, and its child process would not see the private copy",
@@ -202,13 +258,13 @@ impl Judge {
 
     /// Whether a `path` of the test leads to a file that is outside the workspace and may not be damaged.
     pub(crate) fn is_outside(&self, path: &Path) -> bool {
-        let entry = self.places.walk(Caller::Test, libc::AT_FDCWD, path.as_os_str().as_bytes(), true);
-        entry.ok().flatten().is_some_and(|entry| self.places.of(&entry.path) == Place::Outside)
+        let entry = self.walk(Caller::Test, libc::AT_FDCWD, path.as_os_str().as_bytes(), true);
+        entry.ok().flatten().is_some_and(|entry| self.places.of(&self.real(&entry.path)) == Place::Outside)
     }
 
     /// Whether a `path` of the test leads to its temporary directory.
     pub(crate) fn is_private(&self, path: &[u8]) -> bool {
-        let entry = self.places.walk(Caller::Test, libc::AT_FDCWD, path, true);
+        let entry = self.walk(Caller::Test, libc::AT_FDCWD, path, true);
         entry.ok().flatten().is_some_and(|entry| self.places.of(&entry.path) == Place::Private)
     }
 }

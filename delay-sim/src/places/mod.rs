@@ -6,6 +6,10 @@
 //! | the workspace | is redirected to a private copy; ends the execution if the copy lacks that file so far |
 //! | anywhere else | may create a file or append to one; ends the execution if it would change an existing file in another way |
 //!
+//! A test's first creations and appends outside the workspace are a *rehearsal*: they go to private stand-ins, and cargo-delay then
+//! decides whether to run the schedule again with real ones. A test that is stopped later has thus left nothing half done, such as a
+//! lock file, or an appended line that it meant to take back. A test that removes all its new files again keeps the stand-ins for good.
+//!
 //! Invariant: every decision is made before the call, and nothing is ever undone. So a run can be killed at any moment.
 
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
@@ -35,9 +39,6 @@ pub const SETTING: &str = "`disposable-paths` in .config/delay.toml";
 /// The file in [`Places::records`] that a run outside the simulation creates before it first changes one of the user's files.
 pub const CHANGE_MARK: &str = "has-changed-files";
 
-/// The extension of the copies in [`Places::records`] that take the appends of a rehearsal.
-pub const REHEARSAL_EXTENSION: &str = "rehearsal";
-
 /// Who a path belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Place {
@@ -60,10 +61,12 @@ pub struct Places {
     pub disposable: Vec<PathBuf>,
     /// A directory with a symbolic link to each path that the test has created outside the workspace during this run.
     pub records: PathBuf,
-    /// True once a rehearsal has shown that the test only appends to the user's files. In a rehearsal, appends go to a copy.
-    ///
-    /// A test may append to a file and later restore it. Stopping only the second call would leave the file changed.
+    /// The directory with the stand-ins of a rehearsal.
+    pub stand_ins: PathBuf,
+    /// True if appends go to the user's real files, and not to stand-ins.
     pub may_append: bool,
+    /// True if new files outside the workspace are real, and not stand-ins.
+    pub may_create: bool,
     pub copy: Option<PartialCopy>,
 }
 
@@ -111,10 +114,12 @@ impl Places {
 
     /// The contents of the file that [`PLACES_ENV`] names. Each item is a letter, a path and a zero byte.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let Self { workspace, target, scratch, disposable, records, may_append, copy } = self;
-        let mut items: Vec<(u8, &Path)> = vec![(b'w', workspace), (b't', target), (b's', scratch), (b'r', records)];
+        let Self { workspace, target, scratch, disposable, records, stand_ins, may_append, may_create, copy } = self;
+        let mut items: Vec<(u8, &Path)> =
+            vec![(b'w', workspace), (b't', target), (b's', scratch), (b'r', records), (b'i', stand_ins)];
         items.extend(disposable.iter().map(|path| (b'd', &**path)));
         items.extend(may_append.then_some((b'a', Path::new(""))));
+        items.extend(may_create.then_some((b'n', Path::new(""))));
         if let Some(PartialCopy { root, cause, holes }) = copy {
             items.extend([(b'c', &**root), (b'f', cause)]);
             items.extend(holes.iter().map(|path| (b'h', &**path)));
@@ -135,7 +140,9 @@ impl Places {
                 b's' => places.scratch = path,
                 b'r' => places.records = path,
                 b'd' => places.disposable.push(path),
+                b'i' => places.stand_ins = path,
                 b'a' => places.may_append = true,
+                b'n' => places.may_create = true,
                 b'c' => places.copy = Some(PartialCopy { root: path, ..PartialCopy::default() }),
                 b'f' => places.copy.as_mut()?.cause = path,
                 b'h' => _ = places.copy.as_mut()?.holes.insert(path),

@@ -17,6 +17,7 @@ pub(crate) enum Signature {
     Statx,
     Faccessat,
     Readlinkat,
+    Opendir,
     InotifyAddWatch,
     Open,
     Openat,
@@ -62,6 +63,7 @@ pub(crate) struct Operand {
 }
 
 const READ: Access = Access { effect: Effect::None, creates: false, follows: true };
+const LIST: Access = Access { effect: Effect::Lists, ..READ };
 const CREATE: Access = Access { effect: Effect::None, creates: true, follows: false };
 const OVERWRITE: Access = Access { effect: Effect::Overwrites, creates: false, follows: true };
 const UNLINK: Access = Access { effect: Effect::Unlinks, creates: false, follows: false };
@@ -76,6 +78,7 @@ fn opening(flags: i32) -> Access {
         () if has(libc::O_CREAT | libc::O_EXCL) => return CREATE,
         // A file that is made with `O_TMPFILE` has no name.
         () if has(libc::O_PATH) || has(libc::O_TMPFILE) => Effect::None,
+        () if has(libc::O_DIRECTORY) => Effect::Lists,
         () if has(libc::O_TRUNC) => Effect::Overwrites,
         () if flags & libc::O_ACCMODE == libc::O_RDONLY => Effect::None,
         () if has(libc::O_APPEND) => Effect::Appends,
@@ -120,7 +123,8 @@ impl Signature {
             Self::Statx => at(0, by_flags(2, READ)),
             Self::Faccessat => at(0, READ),
             Self::Readlinkat => at(0, no_follow(READ)),
-            Self::InotifyAddWatch => path(1, READ),
+            Self::Opendir => path(0, LIST),
+            Self::InotifyAddWatch => path(1, LIST),
             Self::Open => path(0, opening(int(1))),
             Self::Openat => at(0, opening(int(2))),
             Self::Creat => path(0, Access { creates: true, ..OVERWRITE }),

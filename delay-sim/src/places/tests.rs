@@ -45,9 +45,11 @@ impl Machine {
             scratch: root.join("run"),
             disposable: vec![root.join("home/cache")],
             records: root.join("run/records"),
+            stand_ins: root.join("run/stand-ins"),
+            may_create: true,
             ..Places::default()
         };
-        Self { root, judge: Judge { places, ..Judge::default() } }
+        Self { root, judge: Judge::new(places) }
     }
 
     fn add_copy(&mut self) {
@@ -65,7 +67,7 @@ impl Machine {
             Ok(None) => "made".to_owned(),
             Ok(Some(real)) => format!("made on {}", shown(&real)),
             Err(Denial::NeedsCopy(path)) => format!("needs {}", shown(&path)),
-            Err(Denial::Unsafe(_)) => "refused".to_owned(),
+            Err(Denial::Unsafe(_) | Denial::NeedsRealFiles) => "refused".to_owned(),
             Err(Denial::Error(errno)) => format!("error {errno}"),
         }
     }
@@ -163,8 +165,28 @@ fn an_append_goes_to_a_copy_until_a_rehearsal_has_shown_no_other_change() {
     let denial = machine.judge.check(Caller::Test, (copy.as_raw_fd(), b""), truncation);
     assert!(matches!(&denial, Err(Denial::Unsafe(why)) if why.contains("home/rc")), "{denial:?}");
 
-    machine.judge = Judge { places: Places { may_append: true, ..machine.judge.places.clone() }, ..Judge::default() };
+    machine.judge = Judge::new(Places { may_append: true, ..machine.judge.places.clone() });
     machine.expect(Caller::Test, &[(Signature::Open, "home/rc", APPEND, "made")]);
+}
+
+#[test]
+fn new_files_are_rehearsed_until_a_real_file_changes() {
+    let mut machine = Machine::new("creations");
+    machine.judge = Judge::new(Places { may_create: false, ..machine.judge.places.clone() });
+    machine.expect(Caller::Test, &[(Signature::Mkdir, "home/new", 0, "made on run/stand-ins/0/new")]);
+    fs::create_dir(machine.root.join("run/stand-ins/0/new")).unwrap();
+    machine.expect(
+        Caller::Test,
+        &[
+            (Signature::Creat, "home/new/a", 0, "made on run/stand-ins/0/new/a"),
+            (Signature::Creat, "run/stand-ins/0/new/../rc", 0, "refused"),
+            (Signature::Opendir, "home", 0, "refused"),
+            (Signature::Creat, "work/target/new", 0, "made on run/stand-ins/1/new"),
+            (Signature::Rename, "work/target/c", 0, "made on work/target/c"),
+            (Signature::Creat, "work/target/moved", 0, "made on work/target/moved"),
+        ],
+    );
+    assert_eq!(machine.judge.check_start_of_child(), Err(Denial::NeedsRealFiles));
 }
 
 #[test]
@@ -207,8 +229,7 @@ fn random_paths_lead_where_the_kernel_says() {
         }
         let directory = File::open(machine.root.join("work")).unwrap();
         for path in (0..200).map(|at| random_path(mix(seed, 100 + at))) {
-            let walked =
-                machine.judge.places.walk(Caller::Test, directory.as_raw_fd(), path.as_os_str().as_bytes(), true);
+            let walked = machine.judge.walk(Caller::Test, directory.as_raw_fd(), path.as_os_str().as_bytes(), true);
             let ours = walked.map(Option::unwrap).and_then(|it| it.kind.map(|_| it.path).ok_or(libc::ENOENT));
             let opened =
                 File::open(machine.root.join("work").join(&path)).map_err(|error| error.raw_os_error().unwrap());

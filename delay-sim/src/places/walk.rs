@@ -2,7 +2,7 @@
 //!
 //! Symbolic links and `..` are resolved here and not by the kernel, so neither can lead from the copy into the real workspace.
 
-use super::{Place, Places, path_of};
+use super::{Place, Places, judge::Judge, path_of};
 use std::{
     borrow::Cow,
     fs::{self, FileType},
@@ -38,8 +38,6 @@ pub(super) struct Entry {
     pub(super) path: PathBuf,
     /// `None` if the directory has no such entry.
     pub(super) kind: Option<FileType>,
-    /// True if the way to the entry has passed through the workspace. The kernel might then take another way.
-    pub(super) has_passed_workspace: bool,
 }
 
 fn number(error: &io::Error) -> i32 {
@@ -59,22 +57,29 @@ fn reversed_components(path: &[u8]) -> impl Iterator<Item = PathBuf> {
     path.rsplit(|byte| *byte == b'/').filter(|name| !name.is_empty()).map(path_of)
 }
 
-impl Places {
-    /// The path by which the test knows a real file. The two differ only for a file in the copy.
+/// `path` with the beginning `from` replaced by `to`, if it has that beginning.
+fn moved(path: &Path, from: &Path, to: &Path) -> Option<PathBuf> {
+    Some(to.components().chain(path.strip_prefix(from).ok()?.components()).collect())
+}
+
+impl Judge {
+    /// The path by which the test knows a real file. The two differ for a file in the copy, and for a stand-in.
     pub(crate) fn visible(&self, real: PathBuf) -> PathBuf {
-        match self.copy.as_ref().and_then(|copy| real.strip_prefix(&copy.root).ok()) {
-            Some(below) => self.workspace.components().chain(below.components()).collect(),
-            None => real,
+        let Places { copy, workspace, stand_ins, .. } = &self.places;
+        if real.starts_with(stand_ins) {
+            let visible = self.stand_ins().iter().find_map(|(path, stand_in)| moved(&real, &stand_in.real, path));
+            return visible.unwrap_or(real);
         }
+        copy.as_ref().and_then(|copy| moved(&real, &copy.root, workspace)).unwrap_or(real)
     }
 
     /// The real file that the test sees at a canonical `path`.
     pub(super) fn real<'a>(&self, path: &'a Path) -> Cow<'a, Path> {
-        let copy = self.copy.as_ref().filter(|copy| self.of(path) == Place::Workspace && !copy.lacks(path));
-        match copy.zip(path.strip_prefix(&self.workspace).ok()) {
-            Some((copy, below)) => Cow::Owned(copy.root.components().chain(below.components()).collect()),
-            None => Cow::Borrowed(path),
-        }
+        let Places { copy, workspace, .. } = &self.places;
+        let copy = copy.as_ref().filter(|copy| self.places.of(path) == Place::Workspace && !copy.lacks(path));
+        let copied = copy.and_then(|copy| moved(path, workspace, &copy.root));
+        let rehearsed = || self.stand_in_above(path).and_then(|(start, stand_in)| moved(path, start, &stand_in.real));
+        copied.or_else(rehearsed).map_or(Cow::Borrowed(path), Cow::Owned)
     }
 
     /// Resolves a `path` from a `directory` descriptor of the `caller`. An empty path stands for that descriptor itself.
@@ -97,7 +102,7 @@ impl Places {
             self.visible(start)
         };
         let mut pending: Vec<PathBuf> = reversed_components(path).collect();
-        let (mut links, mut has_passed_workspace) = (0, self.of(&current) == Place::Workspace);
+        let mut links = 0;
         while let Some(name) = pending.pop() {
             match name.as_os_str().as_bytes() {
                 b"." => continue,
@@ -112,9 +117,8 @@ impl Places {
                 _ => {}
             }
             let (next, is_last) = (self.visible(current.join(name)), pending.is_empty());
-            has_passed_workspace |= self.of(&next) == Place::Workspace;
             // These are known to be directories, which saves most paths a few system calls.
-            if !is_last && (self.scratch.starts_with(&next) || self.workspace.starts_with(&next)) {
+            if !is_last && (self.places.scratch.starts_with(&next) || self.places.workspace.starts_with(&next)) {
                 current = next;
                 continue;
             }
@@ -134,7 +138,7 @@ impl Places {
                 pending.extend(reversed_components(target.as_os_str().as_bytes()));
                 current = if target.is_absolute() { "/".into() } else { current };
             } else if is_last {
-                return Ok(Some(Entry { path: next, kind, has_passed_workspace }));
+                return Ok(Some(Entry { path: next, kind }));
             } else if kind.is_some_and(|kind| kind.is_dir()) {
                 current = next;
             } else {
@@ -142,6 +146,6 @@ impl Places {
             }
         }
         let kind = self.real(&current).symlink_metadata().map_err(|error| number(&error))?.file_type();
-        Ok(Some(Entry { path: current, kind: Some(kind), has_passed_workspace }))
+        Ok(Some(Entry { path: current, kind: Some(kind) }))
     }
 }

@@ -47,7 +47,7 @@ pub(crate) fn reply(scheduler: &mut Scheduler, devices: &mut Devices) {
         }
         return;
     };
-    guard::facts().for_each(|fact| scheduler.facts.learn(fact, ""));
+    guard::facts().for_each(|(fact, text)| scheduler.facts.learn(fact, &text));
     if scheduler.limits.is_profiled {
         scheduler.facts.learn(Fact::Samples, &samples::all().to_string());
     }

@@ -141,7 +141,13 @@ named! {
         WantsCopy = "wants-copy",
         /// The execution has ended because going on would endanger the user's files. The text is the reason for the result.
         EndangersFiles = "endangers-files",
-        /// The execution has appended to a copy of one of the user's files. See [`Places::may_append`](crate::places::Places).
+        /// The execution has changed a file outside `TMPDIR` and the workspace, and later executions see that change.
+        LeavesFiles = "leaves-files",
+        /// The execution has ended because a child process or the listing of a directory would miss the stand-ins of a rehearsal.
+        WantsRealFiles = "wants-real-files",
+        /// The execution has created a stand-in for a new file outside the workspace. [`places`](crate::places) explains rehearsals.
+        RehearsesCreation = "rehearses-creation",
+        /// The execution has appended to a stand-in for one of the user's files. The text is the path of that file.
         RehearsesAppend = "rehearses-append",
         /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
         /// numbers of the files that the process has in use, separated by spaces.

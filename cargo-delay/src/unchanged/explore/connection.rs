@@ -31,7 +31,7 @@ pub(super) struct Connection {
 }
 
 /// Whether an execution has failed. Running out of real time or memory does not count.
-fn has_failed(execution: &Execution) -> bool {
+pub(super) fn has_failed(execution: &Execution) -> bool {
     let has_any = |facts: &[Fact]| facts.iter().any(|fact| execution.has(*fact));
     !has_any(&[Fact::TimedOut, Fact::OutOfMemory])
         && (execution.status != 0 || has_any(&[Fact::Deadlock, Fact::Cut, Fact::UnjoinedPanic, Fact::Unsupported]))

@@ -30,7 +30,7 @@ const CLAIM_EVERY: Duration = Duration::from_millis(20);
 const BYTES_PER_WORKER: u64 = 128 << 20;
 
 /// An execution with one of these facts has failed, depends on the limits of its worker, or needs the test's servers or files.
-const RUNS_AGAIN: [Fact; 9] = [
+const RUNS_AGAIN: [Fact; 11] = [
     Fact::Deadlock,
     Fact::UnjoinedPanic,
     Fact::Unsupported,
@@ -40,6 +40,8 @@ const RUNS_AGAIN: [Fact; 9] = [
     Fact::WantsCopy,
     Fact::EndangersFiles,
     Fact::RehearsesAppend,
+    Fact::RehearsesCreation,
+    Fact::WantsRealFiles,
 ];
 
 /// Schedules that share their start, each with its limits and the channel for its result. One worker runs them all.

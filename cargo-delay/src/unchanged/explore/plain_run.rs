@@ -124,10 +124,17 @@ impl Session {
 
     /// Notes whether the test has outputs, directly after its `first` execution.
     pub(super) fn note_outputs(&self, first: &Execution) -> io::Result<()> {
+        let files = &self.driver.runner.files;
         // A test with nodes is written for the simulator.
-        let can_run_plainly =
-            !first.has(Fact::HasNodes) && (first.has(Fact::PausesTime) || first.virtual_time() <= OUTPUT_SLEEPS_MAX);
-        if can_run_plainly { self.driver.runner.files.note_outputs() } else { Ok(()) }
+        if first.has(Fact::HasNodes) || !files.has_changed_copy {
+            return Ok(());
+        }
+        if first.has(Fact::PausesTime) || first.virtual_time() <= OUTPUT_SLEEPS_MAX {
+            return files.note_outputs();
+        }
+        let text = "its changes to the workspace were not written, because its sleeps would take over a minute";
+        self.emitter.send(Event::Warning { text: text.to_owned() });
+        Ok(())
     }
 
     /// Runs a test that has `ended` without a failure on the real workspace, if its default schedule has left changes in the copy.
@@ -155,6 +162,6 @@ impl Session {
     /// Why a failure outside the simulator may be our fault, as the end of a sentence.
     pub(super) fn doubt_about_plain_failure(&self) -> Option<String> {
         let leftover = self.driver.runner.files.leftover.as_ref()?;
-        Some(format!("perhaps because a schedule that was stopped has left {}", leftover.display()))
+        Some(format!("perhaps because a schedule that was stopped has left {}; remove that first", leftover.display()))
     }
 }

@@ -182,7 +182,7 @@ impl Session {
         if *plain == Plain::Fails {
             return Ok(Ended::new(self.failure_verdict(), statement));
         }
-        if first.has(Fact::EndangersFiles) || first.has(Fact::WantsCopy) {
+        if [Fact::EndangersFiles, Fact::WantsCopy, Fact::RehearsesAppend].iter().any(|fact| first.has(*fact)) {
             return Ok(self.inconclusive(&format!("{statement}\n  {DISPOSABLE_PATHS}")));
         }
         Ok(self.inconclusive(&format!(

@@ -172,9 +172,10 @@ impl Session {
     fn cause_of_later_failure(&self, failure: &Execution) -> String {
         let hangs_up = |execution: &Execution| execution.has(Fact::ServerHangsUp);
         match self.driver.runner.gateway.used().next() {
-            None => {
-                "does it leave files behind? Only TMPDIR and the workspace are reset after each schedule".to_owned()
+            None if let Some(file) = self.driver.runner.files.created_file() => {
+                format!("a schedule has left {} behind; remove it, and keep such files in TMPDIR", file.display())
             }
+            None => "does it leave files behind, or has a file changed during the run?".to_owned(),
             Some(_) if hangs_up(failure) && !self.driver.passing.as_deref().is_some_and(hangs_up) => {
                 "its server now closes connections. Is it shutting down?".to_owned()
             }

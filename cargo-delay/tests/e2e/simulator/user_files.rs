@@ -21,7 +21,7 @@ const SEEDS: u32 = 16;
 /// Makes the user's files anew.
 const SET_UP: &str = "rm -rf files .config; for seed in $(seq 0 15); do mkdir -p files/$seed/d/e; (cd files/$seed; \
     for file in a b d/a d/e/a; do echo $file >$file; done; chmod 600 b; ln d/e/a twin; ln -s \"$PWD/d\" link); done; \
-    mkdir -p $0; cd $0; rm -f live.db* lock *.aside; for file in log settings profile tool; do echo $file >$file; done";
+    mkdir -p $0; cd $0; rm -f live.db* lock new *.aside; for file in log settings profile tool; do echo $file >$file; done";
 
 fn shell(project: &Project, script: &str, argument: &str) -> String {
     let output = project.in_place("sh").args(["-ec", script, argument]).output().unwrap();
@@ -172,20 +172,20 @@ fn a_full_temporary_directory_leaves_the_test_open(project: &Project) {
 
 fn files_at_home_are_changed_only_by_one_plain_run(project: &Project) {
     let before = listing(project, HOME);
-    let mut outcome = explore(project, "at_home_ -- --skip takes_a_lock").ends_with(0).says(&["3 inconclusive"]);
+    let mut outcome = explore(project, "at_home_").ends_with(0).says(&["5 inconclusive"]).does_not_say("it fails");
+    outcome = outcome.says(&["it appends to ", "its child process would not see"]);
     for file in ["settings", "profile", "tool"] {
         let remedy = "which is not among the `disposable-paths` in .config/delay.toml";
         outcome = outcome.says(&[&format!("user-files-home/{file}, {remedy}; it passes outside the simulator")]);
     }
+    explore(project, "cleans_up_on_its_last_line").ends_with(100).says(&["an update is lost"]);
     assert_eq!(listing(project, HOME), before);
 
-    explore(project, "at_home_takes_a_lock").ends_with(0).says(&[
-        "OPEN",
-        "was stopped has left",
-        "user-files-home/lock",
-    ]);
+    explore(project, "shows_a_new_file").ends_with(0).says(&["PASS", "were not reset"]);
+    assert!(project.path(HOME).join("new").exists());
 
-    project.write(SETTINGS, &format!("[[overrides]]\nfilter = 'test(child)'\ndisposable-paths = ['{HOME}/tool']\n"));
+    project
+        .write(SETTINGS, &format!("[[overrides]]\nfilter = 'test(overwrites)'\ndisposable-paths = ['{HOME}/tool']\n"));
     explore(project, "at_home_has_a_child").ends_with(100).says(&["deadlock"]);
     let trace = Project::trace("user-files", "user_files__at_home_has_a_child_that_overwrites");
     project.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded"]);

@@ -123,7 +123,7 @@ fn attach(inodes: &Inodes, inode: Inode, path: &Path) -> io::Result<()> {
     }
 }
 
-/// Replaces the file at a canonical `path` by a copy, which has another inode. A file of the user stays as it is.
+/// Replaces the file at a canonical `path` by a copy, which has another inode. Does nothing if that is one of the user's files.
 pub(super) fn renew_inode(path: &Path) -> io::Result<()> {
     if guard::check_damage(path).is_err() {
         return Ok(());

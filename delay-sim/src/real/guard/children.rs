@@ -242,8 +242,7 @@ impl Notification {
                 Name::Path(_) | Name::Descriptor => Vec::new(),
             };
             if !path.is_empty() || operand.directory != libc::AT_FDCWD {
-                let redirected = judge.check(Caller::Child(self.thread), (operand.directory, &path), operand.access)?;
-                redirected.map_or(Ok(()), |_| Err(unreadable()))?;
+                judge.check(Caller::Child(self.thread), (operand.directory, &path), operand.access)?;
             }
         }
         Ok(())

@@ -1,9 +1,9 @@
 //! Keeps the calls of the test's process away from the user's files. `places/` has the rules, and `children.rs` applies them to
 //! child processes.
 //!
-//! The guard sits below the simulation, directly before libc's own functions (`calls/wrap.rs`). So it also sees the calls of threads
-//! that are not simulated, and the simulator itself finds the files that the test sees. A refused call fails with `EROFS`, and the
-//! execution ends before its wrapper returns to the program.
+//! The guard sits below the simulation, directly before libc's own functions (`calls/wrap.rs`). So it also redirects the calls of threads
+//! that are not simulated, and the simulator's own calls on the test's files. A refused call fails with `EROFS`. A simulated thread never
+//! sees that error, because its wrapper ends the execution first.
 
 pub(crate) mod children;
 
@@ -26,7 +26,7 @@ use std::{
     os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
     ptr, slice,
-    sync::{OnceLock, atomic::Ordering::Relaxed},
+    sync::OnceLock,
 };
 
 struct Guard {
@@ -47,8 +47,9 @@ thread_local! {
 }
 
 pub(crate) fn install(places: Places, only_observes: bool) {
-    let places = if only_observes { Places { copy: None, may_append: true, ..places } } else { places };
-    GUARD.get_or_init(|| Guard { judge: Judge { places, ..Judge::default() }, only_observes });
+    let places =
+        if only_observes { Places { copy: None, may_append: true, may_create: true, ..places } } else { places };
+    GUARD.get_or_init(|| Guard { judge: Judge::new(places), only_observes });
 }
 
 fn judge() -> Option<&'static Judge> {
@@ -81,7 +82,7 @@ pub(crate) fn redirects() -> bool {
 /// The path by which the test knows a `real` file.
 pub(crate) fn visible(real: PathBuf) -> PathBuf {
     match judge() {
-        Some(judge) => judge.places.visible(real),
+        Some(judge) => judge.visible(real),
         None => real,
     }
 }
@@ -103,10 +104,8 @@ pub(crate) fn check_damage(real: &Path) -> io::Result<()> {
 }
 
 /// What the guard has learned about the execution.
-pub(crate) fn facts() -> impl Iterator<Item = Fact> {
-    let flags =
-        judge().map(|it| [(Fact::SharesFiles, &it.has_lasting_change), (Fact::RehearsesAppend, &it.is_rehearsal)]);
-    flags.into_iter().flatten().filter(|(_, flag)| flag.load(Relaxed)).map(|(fact, _)| fact)
+pub(crate) fn facts() -> impl Iterator<Item = (Fact, String)> {
+    judge().into_iter().flat_map(Judge::facts)
 }
 
 /// The fact with which the execution has to end, if a call has been refused.
@@ -120,6 +119,7 @@ fn deny(denial: Denial) -> i32 {
     let (fact, text) = match denial {
         Denial::Error(errno) => return errno,
         Denial::NeedsCopy(path) => (Fact::WantsCopy, encode_path(&path)),
+        Denial::NeedsRealFiles => (Fact::WantsRealFiles, String::new()),
         Denial::Unsafe(why) => (Fact::EndangersFiles, why),
     };
     // The process may die before it answers.

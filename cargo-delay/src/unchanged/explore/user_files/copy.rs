@@ -146,7 +146,7 @@ impl WorkspaceCopy {
         } else if source.is_file() {
             self.copy_with_links(path, source)
         } else {
-            // The placeholder of a socket or a pipe is enough for a test that removes it.
+            // A socket or a pipe cannot be copied. The test is about to remove or rename it, for which an empty file will do.
             Ok(())
         }
     }

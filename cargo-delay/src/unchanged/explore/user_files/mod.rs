@@ -10,17 +10,18 @@ mod reset;
 #[cfg(unix)]
 mod tests;
 
+use super::connection::has_failed;
 use crate::suite::job::Job;
 use copy::WorkspaceCopy;
 use delay_driver::execution::Execution;
 use delay_sim::{
-    places::{CHANGE_MARK, Places, REHEARSAL_EXTENSION, SETTING, decode_path},
+    places::{CHANGE_MARK, Places, SETTING, decode_path},
     wire::{Fact, mix_bytes},
 };
 pub(super) use lock::{Holder, WorkspaceLock};
 use std::{
     fs::{self, DirBuilder, File},
-    io,
+    io, mem,
     path::{Path, PathBuf},
 };
 
@@ -45,11 +46,13 @@ pub(super) struct UserFiles {
     copy: Option<WorkspaceCopy>,
     /// Why the test cannot have a copy, once an attempt has failed.
     copy_error: Option<String>,
+    /// True once an execution has decided whether the test's new files outside the workspace are real.
+    has_rehearsed_creation: bool,
     /// True if the latest execution has left the copy with other contents than it had found.
     pub(super) has_changed_copy: bool,
     /// True once an execution has tried to change one of the user's files. A run outside the simulator then really does.
     pub(super) are_at_stake: bool,
-    /// A file outside the workspace that the test had created when the simulator stopped it, and that it could not clean up.
+    /// A new file outside the workspace that is still there because the simulator stopped the test before its clean-up.
     pub(super) leftover: Option<PathBuf>,
 }
 
@@ -68,6 +71,14 @@ fn create_private_directory(path: &Path) -> io::Result<()> {
     builder.recursive(true).create(path)
 }
 
+/// Why the test is not explored, if its `execution` may have failed because a child has not seen a rehearsed append.
+fn misled_child(execution: &Execution) -> Option<String> {
+    let path = execution.facts.get(&Fact::RehearsesAppend).filter(|_| execution.has(Fact::HasChildren))?;
+    has_failed(execution).then(|| {
+        format!("it appends to {path}, which is not among the {SETTING}, and its child process would not see the private copy")
+    })
+}
+
 impl UserFiles {
     pub(super) fn of(job: &Job, scratch: &Path) -> io::Result<Self> {
         let places = Places {
@@ -84,11 +95,21 @@ impl UserFiles {
     fn new(test: &str, places: Places) -> io::Result<Self> {
         // All names have one length, so that executions have the same addresses.
         let directory = places.scratch.join(format!("{:016x}", mix_bytes(0, test)));
-        let places = Places { records: directory.join("records"), ..places };
+        let places = Places { records: directory.join("records"), stand_ins: directory.join("new"), ..places };
         create_private_directory(&places.records)?;
-        let (copy, copy_error, has_changed_copy, are_at_stake, leftover) = Default::default();
+        let (copy, copy_error, has_rehearsed_creation, has_changed_copy, are_at_stake, leftover) = Default::default();
         let file = directory.join("places");
-        let mut files = Self { directory, file, places, copy, copy_error, has_changed_copy, are_at_stake, leftover };
+        let mut files = Self {
+            directory,
+            file,
+            places,
+            copy,
+            copy_error,
+            has_rehearsed_creation,
+            has_changed_copy,
+            are_at_stake,
+            leftover,
+        };
         files.save().map(|()| files)
     }
 
@@ -104,18 +125,13 @@ impl UserFiles {
     /// Prepares the files for the execution after this one. If this `execution` was stopped for good, marks it as unsupported.
     pub(super) fn settle(&mut self, execution: &mut Execution) -> io::Result<Next> {
         let wanted = execution.facts.get(&Fact::WantsCopy).and_then(|text| decode_path(text));
-        let mut refusal = execution.facts.get(&Fact::EndangersFiles).cloned();
+        let mut refusal = execution.facts.get(&Fact::EndangersFiles).cloned().or_else(|| misled_child(execution));
         if wanted.is_some() || refusal.is_some() {
             self.are_at_stake = true;
-            self.leftover = self.created_paths().find(|path| path.symlink_metadata().is_ok());
+            self.leftover = self.created_file();
         }
-        let is_rehearsal = execution.has(Fact::RehearsesAppend);
-        if is_rehearsal {
-            let is_copy = |path: &PathBuf| path.extension().is_some_and(|it| it == REHEARSAL_EXTENSION);
-            self.records().filter(is_copy).try_for_each(fs::remove_file)?;
-        }
-        let mut next = self.reset_copy();
-        match (wanted, &self.copy_error) {
+        let (has_left_stand_ins, mut next) = (self.clear_stand_ins(execution)?, self.reset_copy());
+        match (wanted, self.copy_error.clone()) {
             _ if refusal.is_some() => {}
             (Some(path), None) => {
                 self.extend_copy(&path);
@@ -125,7 +141,7 @@ impl UserFiles {
                 let path = self.places.shown(&path);
                 refusal = Some(format!("it changes {path}, which is not among the {SETTING}, and {error}"));
             }
-            (None, _) if is_rehearsal => (self.places.may_append, next) = (true, Next::Restart),
+            (None, _) if self.ends_rehearsal(execution, has_left_stand_ins) => next = Next::Restart,
             (None, _) => {}
         }
         execution.facts.extend(refusal.map(|why| (Fact::Unsupported, why)));
@@ -133,6 +149,31 @@ impl UserFiles {
             self.save()?;
         }
         Ok(next)
+    }
+
+    /// Removes the stand-ins of an `execution`. Returns whether the test had not removed them all itself.
+    fn clear_stand_ins(&self, execution: &Execution) -> io::Result<bool> {
+        // An execution that was killed has not said what it has created.
+        if execution.totals.steps > 0 && !execution.has(Fact::SharesFiles) || !self.places.stand_ins.exists() {
+            return Ok(false);
+        }
+        let is_used = |slot: fs::DirEntry| fs::read_dir(slot.path()).is_ok_and(|mut entries| entries.next().is_some());
+        let has_any = fs::read_dir(&self.places.stand_ins)?.flatten().any(is_used);
+        reset::remove_tree(&self.places.stand_ins).map(|()| has_any)
+    }
+
+    /// Lets the test use real files where its `execution` has shown that stand-ins will not do. Returns whether that changes the places.
+    fn ends_rehearsal(&mut self, execution: &Execution, has_left_stand_ins: bool) -> bool {
+        let before = (self.places.may_append, self.places.may_create);
+        // Only an execution that has passed shows all that the test does with its files.
+        let has_passed = execution.status == 0 && !has_failed(execution);
+        let has_created = execution.has(Fact::RehearsesCreation);
+        let is_first = has_passed && has_created && !mem::replace(&mut self.has_rehearsed_creation, true);
+        // A power cut needs the real directory of each file, because the test syncs that directory.
+        let needs_real = execution.has(Fact::WantsRealFiles) || has_created && execution.has(Fact::HasNodes);
+        self.places.may_append |= has_passed && execution.has(Fact::RehearsesAppend);
+        self.places.may_create |= needs_real || is_first && has_left_stand_ins;
+        before != (self.places.may_append, self.places.may_create)
     }
 
     fn reset_copy(&mut self) -> Next {
@@ -164,9 +205,9 @@ impl UserFiles {
         fs::read_dir(&self.places.records).into_iter().flatten().flatten().map(|entry| entry.path())
     }
 
-    /// The paths that the test has created outside the workspace.
-    fn created_paths(&self) -> impl Iterator<Item = PathBuf> + use<> {
-        self.records().filter(|record| record.extension().is_none()).filter_map(|record| record.read_link().ok())
+    /// A file that a schedule has created outside the workspace, and that is still there.
+    pub(super) fn created_file(&self) -> Option<PathBuf> {
+        self.records().filter_map(|record| record.read_link().ok()).filter(|path| path.symlink_metadata().is_ok()).min()
     }
 
     /// Whether the present run outside the simulator has begun to change the user's files.
@@ -174,16 +215,16 @@ impl UserFiles {
         self.are_at_stake || self.places.records.join(CHANGE_MARK).exists()
     }
 
-    /// Notes that the test has run outside the simulator. That run has written the test's outputs, and may have moved the user's
-    /// data to a path that a schedule had created. So later schedules treat all existing files as the user's.
+    /// Forgets, after a run outside the simulator, that the test owes its outputs and which files its schedules have created.
+    /// That run may have moved the user's data to one of those paths, so later schedules must treat all existing files as the user's.
     pub(super) fn end_plain_run(&mut self) -> io::Result<()> {
         _ = fs::remove_file(self.directory.join(OUTPUTS_MARK));
         self.records().try_for_each(fs::remove_file)
     }
 
-    /// Notes that the test's default schedule leaves changes in the workspace, if the latest execution has.
+    /// Notes that the test's default schedule leaves changes in the workspace.
     pub(super) fn note_outputs(&self) -> io::Result<()> {
-        if self.has_changed_copy { File::create(self.directory.join(OUTPUTS_MARK)).map(drop) } else { Ok(()) }
+        File::create(self.directory.join(OUTPUTS_MARK)).map(drop)
     }
 
     /// Whether the test has outputs that no run has written to the real workspace yet.
