@@ -28,6 +28,9 @@ use std::{
 /// The file in a test's directory that says that the test still owes its outputs. A postponed test goes on in a new process.
 const OUTPUTS_MARK: &str = "has-outputs";
 
+/// The same for a test whose schedules have left real files outside the workspace. Its second turn finds those files already made.
+const LEFT_FILES_MARK: &str = "has-left-files";
+
 /// What to do after an execution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Next {
@@ -48,6 +51,8 @@ pub(super) struct UserFiles {
     copy_error: Option<String>,
     /// True once an execution has decided whether the test's new files outside the workspace are real.
     has_rehearsed_creation: bool,
+    /// True once a schedule of this run has left real files outside the workspace.
+    has_left_files: bool,
     /// True if the latest execution has left the copy with other contents than it had found.
     pub(super) has_changed_copy: bool,
     /// True once an execution has tried to change one of the user's files. A run outside the simulator then really does.
@@ -98,7 +103,7 @@ impl UserFiles {
         let places = Places { records: directory.join("records"), stand_ins: directory.join("new"), ..places };
         create_private_directory(&places.records)?;
         let (copy, copy_error, has_rehearsed_creation, has_changed_copy, are_at_stake, leftover) = Default::default();
-        let file = directory.join("places");
+        let (file, has_left_files) = (directory.join("places"), directory.join(LEFT_FILES_MARK).exists());
         let mut files = Self {
             directory,
             file,
@@ -106,6 +111,7 @@ impl UserFiles {
             copy,
             copy_error,
             has_rehearsed_creation,
+            has_left_files,
             has_changed_copy,
             are_at_stake,
             leftover,
@@ -129,6 +135,12 @@ impl UserFiles {
         if wanted.is_some() || refusal.is_some() {
             self.are_at_stake = true;
             self.leftover = self.created_file();
+        }
+        if self.has_left_files {
+            execution.facts.entry(Fact::LeavesFiles).or_default();
+        } else if execution.has(Fact::LeavesFiles) {
+            self.has_left_files = true;
+            File::create(self.directory.join(LEFT_FILES_MARK))?;
         }
         let (has_left_stand_ins, mut next) = (self.clear_stand_ins(execution)?, self.reset_copy());
         match (wanted, self.copy_error.clone()) {
