@@ -4,6 +4,7 @@
 //! sleeps (`real/outside/`). A schedule may instead stop a new child for a while (`devices/children.rs`).
 //! What is still running at the end of an execution is killed.
 
+use super::wrap::end_if_refused;
 use crate::{
     machine::{
         counter,
@@ -26,15 +27,15 @@ use std::ptr;
 /// In the steps of a test, about the time of a short process.
 const WORK_PER_CHILD: u64 = 10_000;
 
-impl Sim {
-    /// Ends the execution unless the child that is about to start can be kept from changing the user's files.
-    pub(super) fn guard_children(&mut self) {
-        // A filter cannot be removed.
-        snapshot::spend();
-        guard::children::prepare();
-        self.end_if_refused();
-    }
+/// Ends the execution unless the child that is about to start can be kept from changing the user's files.
+pub(super) fn guard_children(sim: &mut Sim) {
+    // A seccomp filter cannot be removed.
+    snapshot::spend();
+    guard::children::prepare();
+    end_if_refused(sim);
+}
 
+impl Sim {
     /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread. `id` has the child's id
     /// after a call that returns 0. It is null for `fork`, whose caller waits for the child's `exec`.
     ///
@@ -48,7 +49,7 @@ impl Sim {
         let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());
         adopt_orphans();
         counter::release();
-        self.guard_children();
+        guard_children(self);
         self.outside.child_start = Some(Mark::new(self.scheduler.clock.now()));
         let (test, result) = (libc::getpid(), processors::on_all(call));
         if libc::getpid() != test {

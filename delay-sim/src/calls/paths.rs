@@ -1,6 +1,6 @@
 //! The functions on paths that are no steps. They have wrappers so that the guard (`real/guard/`) can refuse or redirect them.
 
-use super::syscalls::guarded_system_call;
+use super::{children::guard_children, syscalls::guarded_system_call};
 use crate::{machine::errno::set_errno, places::signatures::Signature, real::guard, turns::Sim};
 use libc::{c_char, c_void};
 use std::{
@@ -122,12 +122,12 @@ wrap! {
 
     // These two start their shell without the wrapper of `posix_spawn`.
     fn system(sim, command: *const c_char) -> i32 {
-        sim.guard_children();
+        guard_children(sim);
         system::real(command)
     }
 
     fn popen(sim, command: *const c_char, mode: *const c_char) -> *mut c_void {
-        sim.guard_children();
+        guard_children(sim);
         popen::real(command, mode)
     }
 }

@@ -13,15 +13,15 @@ use std::{ffi::CStr, ptr, slice};
 const PLACEHOLDER: &[u8] = b"XXXXXX";
 const LETTERS: &[u8] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
-impl Sim {
-    /// Whether libc makes the file, as in an old trace. The guard would not see that call, so it is only made in `TMPDIR`.
-    ///
-    /// # Safety
-    /// `template` is a C string.
-    unsafe fn leaves_to_libc(&self, template: *const c_char) -> bool {
-        !self.scheduler.follows(Rule::TemporaryFiles) && guard::is_private(CStr::from_ptr(template))
-    }
+/// Whether libc makes the file, as in an old trace. The guard would not see that call, so it is only made in `TMPDIR`.
+///
+/// # Safety
+/// `template` is a C string.
+unsafe fn leaves_to_libc(sim: &Sim, template: *const c_char) -> bool {
+    !sim.scheduler.follows(Rule::TemporaryFiles) && guard::is_private(CStr::from_ptr(template))
+}
 
+impl Sim {
     /// Writes random names into `template`, before a `suffix` of so many bytes, until `create` finds one that is not taken.
     ///
     /// # Safety
@@ -46,7 +46,7 @@ impl Sim {
     /// # Safety
     /// `template` is a C string that can be written.
     unsafe fn make_temporary(&mut self, template: *mut c_char, suffix: i32, flags: i32) -> i32 {
-        if self.leaves_to_libc(template) {
+        if leaves_to_libc(self, template) {
             return mkostemps::real(template, suffix, flags);
         }
         let flags = flags & !libc::O_ACCMODE | libc::O_RDWR | libc::O_CREAT | libc::O_EXCL;
@@ -90,7 +90,7 @@ wrap! {
     }
 
     fn mkdtemp(sim, template: *mut c_char) -> *mut c_char {
-        if sim.leaves_to_libc(template) {
+        if leaves_to_libc(sim, template) {
             return mkdtemp::real(template);
         }
         let create = |sim: &mut Sim| Name { sim, name: (AT_FDCWD, template) }.create(|| libc::mkdir(template, 0o700));

@@ -1,5 +1,6 @@
 //! The macro that replaces a function of libc, and the addresses of libc's own functions.
 
+use crate::{real::guard, turns::Sim};
 use std::{
     ptr,
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
@@ -47,7 +48,7 @@ macro_rules! wrap {
             let call = |$sim: &mut crate::turns::Sim| -> $result { $body };
             if $synchronises { sim.memory.synchronise(crate::memory::KERNEL); }
             let result = call(&mut sim);
-            sim.end_if_refused();
+            crate::calls::wrap::end_if_refused(&mut sim);
             if $synchronises { sim.memory.synchronise(crate::memory::KERNEL); }
             result
         }
@@ -69,6 +70,14 @@ macro_rules! guarded {
             }
         }
     }};
+}
+
+/// Ends the execution if the guard of the user's files has refused a call.
+#[inline]
+pub(super) fn end_if_refused(sim: &mut Sim) {
+    if let Some((fact, text)) = guard::refusal() {
+        sim.end(*fact, text);
+    }
 }
 
 /// An argument or a result of a function of libc.

@@ -57,7 +57,7 @@ pub(crate) enum Denial {
     Error(i32),
     /// The call would change this path of the workspace, which has not been copied.
     NeedsCopy(PathBuf),
-    /// The test is about to start a child or to list a directory, and its new files would be missing there.
+    /// The call would not work with stand-ins, as the start of a child or the listing of their directory would not.
     NeedsRealFiles,
     /// Exploring the test would endanger the user's files. The text is the reason for the `OPEN` result.
     Unsafe(String),
@@ -136,6 +136,8 @@ impl Judge {
             Place::Workspace => self.check_in_workspace(caller, &entry, access.effect)?,
             _ if self.stand_in_above(&entry.path).is_some_and(|(_, it)| it.is_new) => {}
             _ if entry.kind.is_none() && self.rehearses_creations() => drop(self.add_stand_in(&entry.path, true)),
+            // A stand-in may be on another file system, from which the test cannot move it onto this file.
+            Place::Disposable if self.has_new_stand_in(|_| true) => return Err(Denial::NeedsRealFiles),
             Place::Disposable => self.has_lasting_change.store(true, Relaxed),
             Place::Outside => self.check_outside(caller, &entry, access.effect)?,
         }

@@ -67,7 +67,8 @@ impl Machine {
             Ok(None) => "made".to_owned(),
             Ok(Some(real)) => format!("made on {}", shown(&real)),
             Err(Denial::NeedsCopy(path)) => format!("needs {}", shown(&path)),
-            Err(Denial::Unsafe(_) | Denial::NeedsRealFiles) => "refused".to_owned(),
+            Err(Denial::NeedsRealFiles) => "needs real files".to_owned(),
+            Err(Denial::Unsafe(_)) => "refused".to_owned(),
             Err(Denial::Error(errno)) => format!("error {errno}"),
         }
     }
@@ -180,13 +181,16 @@ fn new_files_are_rehearsed_until_a_real_file_changes() {
         &[
             (Signature::Creat, "home/new/a", 0, "made on run/stand-ins/0/new/a"),
             (Signature::Creat, "run/stand-ins/0/new/../rc", 0, "refused"),
-            (Signature::Opendir, "home", 0, "refused"),
+            (Signature::Opendir, "home", 0, "needs real files"),
             (Signature::Creat, "work/target/new", 0, "made on run/stand-ins/1/new"),
-            (Signature::Rename, "work/target/c", 0, "made on work/target/c"),
-            (Signature::Creat, "work/target/moved", 0, "made on work/target/moved"),
+            (Signature::Rename, "work/target/c", 0, "needs real files"),
         ],
     );
     assert_eq!(machine.judge.check_start_of_child(), Err(Denial::NeedsRealFiles));
+
+    machine.judge = Judge::new(machine.judge.places.clone());
+    let calls = [(Signature::Rename, "work/target/c", 0, "made"), (Signature::Creat, "work/target/moved", 0, "made")];
+    machine.expect(Caller::Test, &calls);
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! The answers to cargo-delay.
 
-use super::guard;
 use crate::{
     devices::Devices,
     machine::samples,
@@ -47,7 +46,6 @@ pub(crate) fn reply(scheduler: &mut Scheduler, devices: &mut Devices) {
         }
         return;
     };
-    guard::facts().for_each(|(fact, text)| scheduler.facts.learn(fact, &text));
     if scheduler.limits.is_profiled {
         scheduler.facts.learn(Fact::Samples, &samples::all().to_string());
     }

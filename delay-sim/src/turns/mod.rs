@@ -210,20 +210,13 @@ impl Sim {
         self.outside.send_last_requests(self.scheduler, self.devices);
         self.outside.clean_up(self.scheduler, self.devices);
         self.memory.report_count(self.scheduler);
+        guard::report(self.scheduler);
         driver::reply(self.scheduler, self.devices);
     }
 
     /// Ends the execution at something that is not simulated.
     pub(crate) fn refuse(&mut self, call: &str) -> ! {
         self.end(Fact::Unsupported, &format!("it calls {call}, which is not simulated"))
-    }
-
-    /// Ends the execution if the guard of the user's files has refused a call.
-    #[inline]
-    pub(crate) fn end_if_refused(&mut self) {
-        if let Some((fact, text)) = guard::refusal() {
-            self.end(*fact, text);
-        }
     }
 
     /// Ends the execution with a last `fact`.

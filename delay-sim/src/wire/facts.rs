@@ -143,7 +143,7 @@ named! {
         EndangersFiles = "endangers-files",
         /// The execution has changed a file outside `TMPDIR` and the workspace, and later executions see that change.
         LeavesFiles = "leaves-files",
-        /// The execution has ended because a child process or the listing of a directory would miss the stand-ins of a rehearsal.
+        /// The execution has ended before a call that needs real files and not the stand-ins of a rehearsal, such as the start of a child.
         WantsRealFiles = "wants-real-files",
         /// The execution has created a stand-in for a new file outside the workspace. [`places`](crate::places) explains rehearsals.
         RehearsesCreation = "rehearses-creation",

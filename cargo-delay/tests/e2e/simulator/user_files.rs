@@ -61,7 +61,7 @@ fn a_run_leaves_the_files_that_a_plain_run_could_have_left() {
 }
 
 fn random_calls_see_the_kernels_answers_and_leave_one_runs_outputs(project: &Project) {
-    let trees = || Vec::from_iter((0..SEEDS).map(|seed| listing(project, &format!("files/{seed}"))));
+    let trees = || (0..SEEDS).map(|seed| listing(project, &format!("files/{seed}"))).collect::<Vec<_>>();
     let before = trees();
     let mut plain = project.in_place(project.binary().to_str().unwrap());
     plain.args(["random_", "--test-threads=1"]).env("RECORD", "1");

@@ -82,14 +82,16 @@ fn supervisors() -> MutexGuard<'static, Vec<&'static Supervisor>> {
 
 /// Prepares for the start of a child. If that would not be safe, [`super::refusal`] says so afterwards.
 pub(crate) fn prepare() {
-    let Some(judge) = judge().filter(|judge| !judge.may_damage("/".as_ref())) else { return };
+    let Some(judge) = judge() else { return };
     let unwatched = |error| {
         Denial::Unsafe(format!(
             "its child process could change your files, since this system cannot watch it ({error}); \
              to allow that, add \"/\" to the {SETTING}"
         ))
     };
-    _ = judge.check_start_of_child().and_then(|()| watch_this_thread().map_err(unwatched)).map_err(deny);
+    let is_all_disposable = judge.may_damage("/".as_ref());
+    let watch = |()| if is_all_disposable { Ok(()) } else { watch_this_thread().map_err(unwatched) };
+    _ = judge.check_start_of_child().and_then(watch).map_err(deny);
 }
 
 /// A number that changes whenever a call is judged. `None` while a child waits for its supervisor, which looks like a sleep.

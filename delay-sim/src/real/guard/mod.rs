@@ -15,6 +15,7 @@ use crate::{
         judge::{Caller, Denial, Judge},
         signatures::{Arguments, Name, Operand, Signature, socket_path},
     },
+    scheduler::Scheduler,
     wire::Fact,
 };
 use std::{
@@ -103,9 +104,9 @@ pub(crate) fn check_damage(real: &Path) -> io::Result<()> {
     Err(io::Error::other(format!("{} is neither in TMPDIR nor among the {SETTING}", judge.places.shown(real))))
 }
 
-/// What the guard has learned about the execution.
-pub(crate) fn facts() -> impl Iterator<Item = (Fact, String)> {
-    judge().into_iter().flat_map(Judge::facts)
+/// Adds what the execution has done with files to its facts.
+pub(crate) fn report(scheduler: &mut Scheduler) {
+    judge().into_iter().flat_map(Judge::facts).for_each(|(fact, text)| scheduler.facts.learn(fact, &text));
 }
 
 /// The fact with which the execution has to end, if a call has been refused.

@@ -5,7 +5,13 @@
 //! server has closed the other half. With TLS or another protocol, it can only wait.
 
 use super::Outside;
-use crate::{devices::Devices, machine::real_time, real::driver, scheduler::Scheduler, wire::Fact};
+use crate::{
+    devices::Devices,
+    machine::real_time,
+    real::{driver, guard},
+    scheduler::Scheduler,
+    wire::Fact,
+};
 use std::time::Duration;
 
 /// A request that is about to end, such as the last `COMMIT` of a test, gets this long. So does each cancellation.
@@ -52,6 +58,7 @@ impl Outside {
     pub(crate) fn end(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, fact: Fact, text: &str) -> ! {
         scheduler.facts.learn(fact, text);
         self.clean_up(scheduler, devices);
+        guard::report(scheduler);
         driver::reply(scheduler, devices);
         // SAFETY: it has no preconditions.
         unsafe { libc::_exit(0) }

@@ -6,7 +6,7 @@
 //!
 //! Each file is copied twice: to an *original* that never changes, and from there to the tree that the test sees (`reset.rs`).
 
-use super::reset::{self, Stamp, identity};
+use super::reset::{self, Entry, Kind, identity};
 use delay_sim::places::{PartialCopy, Place, Places};
 use std::{
     collections::BTreeMap,
@@ -23,28 +23,6 @@ const SMALL_FILE_BYTES: u64 = 256 << 10;
 
 /// Each request costs a restart of the test. After every so many, a request also copies the tree one more level above its path.
 const REQUESTS_PER_LEVEL: usize = 4;
-
-pub(super) enum Kind {
-    Directory,
-    File {
-        /// `None` for an empty placeholder.
-        original: Option<PathBuf>,
-        /// The number of its hard links in the copy.
-        names: u64,
-    },
-    Symlink(PathBuf),
-    /// Another name of the file at this path of the copy.
-    HardLink(PathBuf),
-}
-
-/// A directory entry as every schedule finds it.
-pub(super) struct Entry {
-    pub(super) kind: Kind,
-    /// The metadata of the user's file, whose permissions and time the copy gets.
-    pub(super) source: Metadata,
-    /// The state of the file when it was last known to be unchanged.
-    pub(super) stamp: Option<Stamp>,
-}
 
 pub(super) struct WorkspaceCopy {
     /// Holds the tree and the originals, and is removed with this value.

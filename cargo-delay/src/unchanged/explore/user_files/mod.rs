@@ -40,6 +40,7 @@ pub(super) enum Next {
 }
 
 /// The places of one test, and its copy of the workspace.
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(super) struct UserFiles {
     /// The test's own directory in the run's temporary one. Only the user can enter it.
     directory: PathBuf,
@@ -181,8 +182,9 @@ impl UserFiles {
         let has_passed = execution.status == 0 && !has_failed(execution);
         let has_created = execution.has(Fact::RehearsesCreation);
         let is_first = has_passed && has_created && !mem::replace(&mut self.has_rehearsed_creation, true);
-        // A power cut needs the real directory of each file, because the test syncs that directory.
-        let needs_real = execution.has(Fact::WantsRealFiles) || has_created && execution.has(Fact::HasNodes);
+        // A node syncs the real directory of its new file, and a server may read that file.
+        let has_other_users = execution.has(Fact::HasNodes) || execution.has(Fact::UsesServer);
+        let needs_real = execution.has(Fact::WantsRealFiles) || has_created && has_other_users;
         self.places.may_append |= has_passed && execution.has(Fact::RehearsesAppend);
         self.places.may_create |= needs_real || is_first && has_left_stand_ins;
         before != (self.places.may_append, self.places.may_create)

@@ -3,7 +3,6 @@
 //! Invariant: no symbolic link is followed. All that does not match its entry is removed before anything is created, so a link
 //! that the test has made cannot lead a write out of the tree.
 
-use super::copy::{Entry, Kind};
 use std::{
     collections::BTreeMap,
     fs::{self, File, Metadata, Permissions},
@@ -14,6 +13,28 @@ use std::{
 
 /// The kernel's clock for files is coarse. A file that has changed within this time could change again and keep its [`Stamp`].
 const CLOCK_TICK: Duration = Duration::from_millis(20);
+
+pub(super) enum Kind {
+    Directory,
+    File {
+        /// `None` for an empty placeholder.
+        original: Option<PathBuf>,
+        /// The number of its hard links in the copy.
+        names: u64,
+    },
+    Symlink(PathBuf),
+    /// Another name of the file at this path of the copy.
+    HardLink(PathBuf),
+}
+
+/// A directory entry as every schedule finds it.
+pub(super) struct Entry {
+    pub(super) kind: Kind,
+    /// The metadata of the user's file, whose permissions and time the copy gets.
+    pub(super) source: Metadata,
+    /// The state of the file when it was last known to be unchanged.
+    pub(super) stamp: Option<Stamp>,
+}
 
 /// A file, as opposed to one of its names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
