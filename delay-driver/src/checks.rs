@@ -1,6 +1,6 @@
 //! The table of checks: for each, whether the user or the test has asked for it, and how much of it the executions have done.
 //!
-//! Invariant: a check that was asked for, and of which nothing was done, leaves the test open. [`Account::gaps`] alone decides that.
+//! Invariant: if a requested check did no work at all, the result is `OPEN` and not `PASS`. [`Account::gaps`] applies that rule to every row.
 //! The match in [`Account::row`] is exhaustive, so a new check or a new kind of risk does not compile without a row.
 
 use crate::{
@@ -10,7 +10,7 @@ use crate::{
 use delay_formats::numbers::{count, grouped};
 use delay_sim::wire::{Fact, Fault};
 
-/// If the time ends the incidents of a cluster before this number, the test is open.
+/// A cluster that runs out of time with fewer incidents than this is `OPEN`.
 const INCIDENTS_MIN: u64 = 20;
 
 const SLEEPS_TOO_LONG: &str =
@@ -29,7 +29,7 @@ const FILES_STAY: &str =
 const OTHER_ALLOCATOR: &str = "the test has an allocator of its own; use the system's allocator in tests";
 const NO_ACCESSES: &str = "no plain access has reached the checks; does a wrapper of rustc drop `-C` flags?";
 
-/// Something that a search can look for.
+/// A row of the table: one kind of work that the user or the test can request, such as incidents or the memory checks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Check {
     Faults,
@@ -42,12 +42,12 @@ enum Check {
     Children,
 }
 
-/// Something that the searches have not covered.
+/// A sentence about work that a check did not do. The variant says how the test's result shows that sentence.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Gap {
-    /// The test is open for this cause.
+    /// The result is `OPEN`, with this sentence as its cause.
     Open(String),
-    /// A pass shows this note.
+    /// The test can pass, with this sentence as a footnote.
     Note(String),
     /// Only `-v` shows this.
     Detail(String),
@@ -134,7 +134,7 @@ impl Account<'_> {
 
     fn memory(self) -> Row {
         let Survey { first, memory, memory_obstacle, .. } = self.survey;
-        // A risk of each kind ends the search for that kind, and has been reported.
+        // Once both a data race and a stale read have been reported, no memory search is left, and nothing is missing.
         let is_asked =
             memory_obstacle.is_some() || self.survey.without_known_risks(&self.survey.requested).checks_memory();
         let why = match memory_obstacle {
@@ -169,7 +169,7 @@ impl Account<'_> {
             let text = format!("under some random incidents {why}");
             gaps.push(if *can_fail_the_run { Gap::Open(text) } else { Gap::Detail(text) });
         }
-        // Without nodes, the baseline has tried each fault.
+        // A test without nodes can pass without incidents, because its baseline tries each fault at each place.
         let is_required = is_blocked && first.has(Fact::HasNodes);
         Row { cause_if_undone: is_required.then(|| NO_INCIDENTS.to_owned()), done, gaps }
     }

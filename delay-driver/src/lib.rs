@@ -14,7 +14,7 @@
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`incident`] replays a saved schedule, and searches around it after an edit.
 //! - `distinct.rs` lets a search go on past the failures that have been reported, which `signature.rs` tells apart.
-//! - If nothing has failed, `checks.rs` compares what was asked with what was done, and [`statement`] says what was covered.
+//! - For a test without a failure, `checks.rs` finds the requested checks that did not run, and [`statement`] words the `PASS` or `OPEN`.
 
 pub mod accepted;
 mod allowance;

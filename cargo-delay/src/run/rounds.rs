@@ -62,7 +62,7 @@ pub(crate) fn run(
     let entry = |(index, test)| Entry { index, test, first_pass: None };
     let mut entries: Vec<Entry> = (first..).zip(plan.tests.iter().cloned()).map(entry).collect();
     let mut ends = budget.and_then(|budget| SystemTime::now().checked_add(budget));
-    // A postponed test finds its records there again.
+    // All rounds share this directory, so a postponed test still knows which files its earlier schedules have created.
     let scratch = super::scratch_directory()?;
     while !entries.is_empty() {
         let tests = with_turns(&entries, plan.threads, ends);

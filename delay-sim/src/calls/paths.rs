@@ -1,4 +1,4 @@
-//! The functions on paths that are no steps. They have wrappers so that the guard (`real/guard/`) can refuse or redirect them.
+//! The functions on paths at which the simulator never switches threads. They have wrappers so that the guard (`real/guard/`) can refuse or redirect them.
 
 use super::{children::guard_children, syscalls::guarded_system_call};
 use crate::{machine::errno::set_errno, places::signatures::Signature, real::guard, turns::Sim};

@@ -101,7 +101,7 @@ impl Memory {
         self.quarantine.is_some()
     }
 
-    /// Tells the driver how much the checks have seen.
+    /// Reports the number of plain accesses as `Fact::CheckedAccesses`. Without that fact, `--check-memory` makes the result `OPEN`.
     pub(crate) fn report_count(&self, scheduler: &mut Scheduler) {
         if self.accesses > 0 {
             scheduler.facts.set(Fact::CheckedAccesses, self.accesses.to_string());

@@ -18,7 +18,7 @@ use std::{
     },
 };
 
-/// A larger file is not copied for a rehearsal. It is a log or a data set, which no test restores.
+/// A larger file gets no stand-in, so even the first append goes to the real file. Such a file is assumed to be a log.
 const REHEARSAL_BYTES_MAX: u64 = 256 << 20;
 
 /// What a call does to a file that exists.
@@ -57,7 +57,7 @@ pub(crate) enum Denial {
     Error(i32),
     /// The call would change this path of the workspace, which has not been copied.
     NeedsCopy(PathBuf),
-    /// The call would not work with stand-ins, as the start of a child or the listing of their directory would not.
+    /// The call needs the test's new files at their real paths. For example, a child process or a directory listing would miss a stand-in.
     NeedsRealFiles,
     /// Exploring the test would endanger the user's files. The text is the reason for the `OPEN` result.
     Unsafe(String),
@@ -145,7 +145,8 @@ impl Judge {
         Ok(is_redirected.then(|| with_ending_of(path, self.real(&entry.path).into_owned())))
     }
 
-    /// A child cannot see a stand-in. And after a change to a real file, the test may be about to move that file to the new name.
+    /// Whether a new file gets a stand-in. Not beside a child, which could not see it. Not after a change to a real file either: the
+    /// test may be renaming that file, which would then be deleted with the stand-ins.
     fn rehearses_creations(&self) -> bool {
         !self.places.may_create && !self.has_child.load(Relaxed) && !self.has_lasting_change.load(Relaxed)
     }
@@ -210,7 +211,7 @@ impl Judge {
         let is_created = path.ancestors().any(|ancestor| self.record_of(ancestor).symlink_metadata().is_ok());
         match (entry.kind, effect) {
             _ if is_created => {}
-            // Without the record, the test is only stopped sooner.
+            // If the record cannot be written, a later change to this path is refused, which is safe.
             (None, _) => _ = symlink(path, self.record_of(path)),
             (_, Effect::Appends) if self.places.may_append => {}
             // Only the test's own append can go to a stand-in, so that of a child is refused below.
@@ -253,12 +254,12 @@ impl Judge {
         )))
     }
 
-    /// Whether the simulator itself may change the file at a canonical `real` path, for a power cut or a disk error.
+    /// Whether a simulated power cut or disk error may discard data in the file at a canonical `real` path. Never true for a user's file.
     pub(crate) fn may_damage(&self, real: &Path) -> bool {
         matches!(self.places.of(real), Place::Private | Place::Disposable)
     }
 
-    /// Whether a `path` of the test leads to a file that is outside the workspace and may not be damaged.
+    /// Whether a `path` of the test leads to a real file of the user outside the workspace.
     pub(crate) fn is_outside(&self, path: &Path) -> bool {
         let entry = self.walk(Caller::Test, libc::AT_FDCWD, path.as_os_str().as_bytes(), true);
         entry.ok().flatten().is_some_and(|entry| self.places.of(&self.real(&entry.path)) == Place::Outside)

@@ -159,6 +159,11 @@ impl Places {
     }
 }
 
+/// Replaces the prefix `from` of a `path` by `to`. Unlike `Path::join`, this adds no trailing slash if the path equals `from`.
+pub fn moved(path: &Path, from: &Path, to: &Path) -> Option<PathBuf> {
+    Some(to.components().chain(path.strip_prefix(from).ok()?.components()).collect())
+}
+
 fn path_of(bytes: &[u8]) -> PathBuf {
     #[cfg(unix)]
     return <std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(bytes).into();

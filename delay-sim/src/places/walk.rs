@@ -2,7 +2,7 @@
 //!
 //! Symbolic links and `..` are resolved here and not by the kernel, so neither can lead from the copy into the real workspace.
 
-use super::{Place, Places, judge::Judge, path_of};
+use super::{Place, Places, judge::Judge, moved, path_of};
 use std::{
     borrow::Cow,
     fs::{self, FileType},
@@ -55,11 +55,6 @@ fn read_proc_link(link: &Path) -> io::Result<Option<PathBuf>> {
 /// The components of a `path`, last first.
 fn reversed_components(path: &[u8]) -> impl Iterator<Item = PathBuf> {
     path.rsplit(|byte| *byte == b'/').filter(|name| !name.is_empty()).map(path_of)
-}
-
-/// `path` with the beginning `from` replaced by `to`, if it has that beginning.
-fn moved(path: &Path, from: &Path, to: &Path) -> Option<PathBuf> {
-    Some(to.components().chain(path.strip_prefix(from).ok()?.components()).collect())
 }
 
 impl Judge {

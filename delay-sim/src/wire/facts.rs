@@ -73,7 +73,8 @@ named! {
         IsLate = "is-late",
         /// The test has started a child process.
         HasChildren = "has-children",
-        /// A child process has not been waited for before the first node has started, or before the end of the execution.
+        /// A child process may have run at the same time as a node: the test has started, signalled or waited for a child after its
+        /// first node began, or a child was still there at the end. Such a test gets no random incidents.
         HasLastingChild = "has-lasting-child",
         /// A delayed child process has stayed stopped while the test slept.
         HasLateChild = "has-late-child",

@@ -1,6 +1,6 @@
 //! Runs a test once as `cargo test` would: outside the simulator, and on the user's real files.
 //!
-//! Such a run decides about a test that no schedule passes, and writes the outputs of a test that was explored in a private copy.
+//! Such a run shows whether a test that passes under no schedule fails by itself, and writes the outputs of a test that was explored in a private copy.
 //! A run that is killed cannot put back a file that it has set aside. So a run that changes the user's files is given time to end.
 
 use super::{
@@ -107,7 +107,7 @@ impl Session {
             let is_changing = runner.files.are_changing();
             // A child or a server could still wake the test.
             let is_alone = family.is_alone() && runner.gateway.used().next().is_none();
-            if is_changing && !(is_alone && procfs::waits_without_timeout(child.id())) {
+            if !(is_changing && is_alone && procfs::waits_without_timeout(child.id())) {
                 last_active = Instant::now();
             }
             let limit = if is_changing { patience.max(PATIENCE_IF_CHANGING) } else { patience };
@@ -122,10 +122,11 @@ impl Session {
         child.kill().and_then(|()| child.wait()).map(|_| end)
     }
 
-    /// Notes whether the test has outputs, directly after its `first` execution.
+    /// Remembers whether the `first` execution has changed the copy of the workspace, so that [`Self::write_outputs`] can make those
+    /// changes in the real one. Call this before any other execution runs.
     pub(super) fn note_outputs(&self, first: &Execution) -> io::Result<()> {
         let files = &self.driver.runner.files;
-        // A test with nodes is written for the simulator.
+        // A test that starts a `Node` cannot run outside the simulator.
         if first.has(Fact::HasNodes) || !files.has_changed_copy {
             return Ok(());
         }

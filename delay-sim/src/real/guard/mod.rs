@@ -180,7 +180,7 @@ impl Guard {
         let verdict = self.judge.check(Caller::Test, (operand.directory, path), operand.access);
         if self.only_observes {
             if matches!(verdict, Err(Denial::NeedsCopy(_) | Denial::Unsafe(_))) {
-                // Without the mark, cargo-delay only has less patience with this run.
+                // If the mark cannot be written, cargo-delay uses its ordinary time limit for this run.
                 _ = File::create(self.judge.places.records.join(CHANGE_MARK));
             }
             return Ok(());

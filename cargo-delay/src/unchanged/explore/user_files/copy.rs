@@ -7,7 +7,7 @@
 //! Each file is copied twice: to an *original* that never changes, and from there to the tree that the test sees (`reset.rs`).
 
 use super::reset::{self, Entry, Kind, identity};
-use delay_sim::places::{PartialCopy, Place, Places};
+use delay_sim::places::{PartialCopy, Place, Places, moved};
 use std::{
     collections::BTreeMap,
     fs::{self, Metadata},
@@ -21,7 +21,8 @@ const ENTRIES_MAX: usize = 100_000;
 /// A larger file is a hole until the test changes it.
 const SMALL_FILE_BYTES: u64 = 256 << 10;
 
-/// Each request costs a restart of the test. After every so many, a request also copies the tree one more level above its path.
+/// Each request for a missing path restarts the test. To limit those restarts, a request also copies the subdirectories around its
+/// path, and that area grows by one level of parent directories after this many requests.
 const REQUESTS_PER_LEVEL: usize = 4;
 
 pub(super) struct WorkspaceCopy {
@@ -41,7 +42,7 @@ impl WorkspaceCopy {
     /// A copy below `parent` in which the whole workspace is a hole. `cause` is the first path that the test changes.
     pub(super) fn new(parent: &Path, places: &Places, cause: &Path) -> io::Result<Self> {
         let directory = parent.join("copy");
-        // A postponed test may have been killed in its first turn.
+        // An earlier process of this test may have been killed before it could remove its copy.
         _ = reset::remove_tree(&directory);
         let description = PartialCopy { root: directory.join("tree"), cause: cause.to_owned(), holes: [].into() };
         fs::create_dir_all(&description.root)?;
@@ -79,8 +80,7 @@ impl WorkspaceCopy {
 
     /// The path in the copy that stands for a `path` of the workspace.
     fn in_copy(&self, path: &Path) -> PathBuf {
-        let below = path.strip_prefix(&self.places.workspace).expect("only the workspace is copied");
-        self.description.root.components().chain(below.components()).collect()
+        moved(path, &self.places.workspace, &self.description.root).expect("only the workspace is copied")
     }
 
     fn fill_way_to(&mut self, path: &Path) -> io::Result<()> {

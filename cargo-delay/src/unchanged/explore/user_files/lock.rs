@@ -22,7 +22,7 @@ pub(in super::super) enum Holder {
 
 pub(in super::super) struct WorkspaceLock {
     plain_runs: File,
-    /// A waiting run keeps its place here. Otherwise the schedules of several tests would never all leave.
+    /// A run holds this lock while it waits for `files`, which keeps new schedules from starting. Otherwise the run could wait for ever.
     queue: File,
     files: File,
 }

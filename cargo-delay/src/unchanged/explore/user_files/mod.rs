@@ -15,7 +15,7 @@ use crate::suite::job::Job;
 use copy::WorkspaceCopy;
 use delay_driver::execution::Execution;
 use delay_sim::{
-    places::{CHANGE_MARK, Places, SETTING, decode_path},
+    places::{CHANGE_MARK, Places, SETTING, decode_path, moved},
     wire::{Fact, mix_bytes},
 };
 pub(super) use lock::{Holder, WorkspaceLock};
@@ -25,11 +25,16 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The file in a test's directory that says that the test still owes its outputs. A postponed test goes on in a new process.
+/// This marker file exists while the test's changes to the workspace have only been made in the copy. It is a file and not a field,
+/// because a postponed test continues in a new process.
 const OUTPUTS_MARK: &str = "has-outputs";
 
-/// The same for a test whose schedules have left real files outside the workspace. Its second turn finds those files already made.
+/// This marker file exists once a schedule has left real files outside the workspace. After a postponement, the test finds those
+/// files in place and would not create them again.
 const LEFT_FILES_MARK: &str = "has-left-files";
+
+/// After this many executions that leave files, the records of removed files are deleted. Random names would add records without end.
+const PRUNE_EVERY: u64 = 64;
 
 /// What to do after an execution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,9 +59,11 @@ pub(super) struct UserFiles {
     has_rehearsed_creation: bool,
     /// True once a schedule of this run has left real files outside the workspace.
     has_left_files: bool,
+    /// How many executions of this process have changed real files outside the workspace.
+    executions_with_changes: u64,
     /// True if the latest execution has left the copy with other contents than it had found.
     pub(super) has_changed_copy: bool,
-    /// True once an execution has tried to change one of the user's files. A run outside the simulator then really does.
+    /// True once an execution has tried to change one of the user's files, so a run outside the simulator is known to change them.
     pub(super) are_at_stake: bool,
     /// A new file outside the workspace that is still there because the simulator stopped the test before its clean-up.
     pub(super) leftover: Option<PathBuf>,
@@ -64,10 +71,13 @@ pub(super) struct UserFiles {
 
 /// The canonical form of a `path` whose end need not exist.
 fn canonical(path: &Path) -> PathBuf {
-    let with_existing = |start: &Path| {
-        Some(start.canonicalize().ok()?.components().chain(path.strip_prefix(start).ok()?.components()).collect())
-    };
+    let with_existing = |start: &Path| moved(path, start, &start.canonicalize().ok()?);
     path.ancestors().find_map(with_existing).unwrap_or_else(|| path.to_owned())
+}
+
+/// Unlike `Path::exists`, this is also true for a dangling symbolic link.
+fn exists(path: &Path) -> bool {
+    path.symlink_metadata().is_ok()
 }
 
 fn create_private_directory(path: &Path) -> io::Result<()> {
@@ -77,7 +87,8 @@ fn create_private_directory(path: &Path) -> io::Result<()> {
     builder.recursive(true).create(path)
 }
 
-/// Why the test is not explored, if its `execution` may have failed because a child has not seen a rehearsed append.
+/// The reason for an `OPEN` result, if the `execution` has failed after it appended to a stand-in and started a child.
+/// The child reads the real file, so it has missed that append.
 fn misled_child(execution: &Execution) -> Option<String> {
     let path = execution.facts.get(&Fact::RehearsesAppend).filter(|_| execution.has(Fact::HasChildren))?;
     has_failed(execution).then(|| {
@@ -99,7 +110,7 @@ impl UserFiles {
     }
 
     fn new(test: &str, places: Places) -> io::Result<Self> {
-        // All names have one length, so that executions have the same addresses.
+        // The simulator copies this path into memory. A name of fixed length keeps the memory layout the same for every test and run.
         let directory = places.scratch.join(format!("{:016x}", mix_bytes(0, test)));
         let places = Places { records: directory.join("records"), stand_ins: directory.join("new"), ..places };
         create_private_directory(&places.records)?;
@@ -113,6 +124,7 @@ impl UserFiles {
             copy_error,
             has_rehearsed_creation,
             has_left_files,
+            executions_with_changes: 0,
             has_changed_copy,
             are_at_stake,
             leftover,
@@ -129,13 +141,17 @@ impl UserFiles {
         self.copy.is_some()
     }
 
-    /// Prepares the files for the execution after this one. If this `execution` was stopped for good, marks it as unsupported.
+    /// Resets the copy and the stand-ins after an `execution`, and provides any file that the execution was stopped for. If no copy
+    /// can make the test safe, adds `Fact::Unsupported` with the reason, which makes the result `OPEN`.
     pub(super) fn settle(&mut self, execution: &mut Execution) -> io::Result<Next> {
         let wanted = execution.facts.get(&Fact::WantsCopy).and_then(|text| decode_path(text));
         let mut refusal = execution.facts.get(&Fact::EndangersFiles).cloned().or_else(|| misled_child(execution));
         if wanted.is_some() || refusal.is_some() {
             self.are_at_stake = true;
-            self.leftover = self.created_file();
+            self.leftover = self.leftover.take().filter(|path| exists(path)).or_else(|| self.created_file());
+        }
+        if execution.has(Fact::LeavesFiles) {
+            self.prune_records()?;
         }
         if self.has_left_files {
             execution.facts.entry(Fact::LeavesFiles).or_default();
@@ -175,7 +191,8 @@ impl UserFiles {
         reset::remove_tree(&self.places.stand_ins).map(|()| has_any)
     }
 
-    /// Lets the test use real files where its `execution` has shown that stand-ins will not do. Returns whether that changes the places.
+    /// Switches the test from stand-ins to real files if its `execution` needs those, or has passed and left outputs in stand-ins.
+    /// Returns true if anything was switched, in which case the schedule has to run again.
     fn ends_rehearsal(&mut self, execution: &Execution, has_left_stand_ins: bool) -> bool {
         let before = (self.places.may_append, self.places.may_create);
         // Only an execution that has passed shows all that the test does with its files.
@@ -219,9 +236,20 @@ impl UserFiles {
         fs::read_dir(&self.places.records).into_iter().flatten().flatten().map(|entry| entry.path())
     }
 
+    /// Counts an execution that has changed real files, and now and then deletes the records of the files that no longer exist.
+    fn prune_records(&mut self) -> io::Result<()> {
+        self.executions_with_changes += 1;
+        if !self.executions_with_changes.is_multiple_of(PRUNE_EVERY) {
+            return Ok(());
+        }
+        self.records()
+            .filter(|record| record.read_link().is_ok_and(|path| !exists(&path)))
+            .try_for_each(fs::remove_file)
+    }
+
     /// A file that a schedule has created outside the workspace, and that is still there.
     pub(super) fn created_file(&self) -> Option<PathBuf> {
-        self.records().filter_map(|record| record.read_link().ok()).filter(|path| path.symlink_metadata().is_ok()).min()
+        self.records().filter_map(|record| record.read_link().ok()).filter(|path| exists(path)).min()
     }
 
     /// Whether the present run outside the simulator has begun to change the user's files.
@@ -229,7 +257,7 @@ impl UserFiles {
         self.are_at_stake || self.places.records.join(CHANGE_MARK).exists()
     }
 
-    /// Forgets, after a run outside the simulator, that the test owes its outputs and which files its schedules have created.
+    /// Forgets, after a run outside the simulator, that the test's outputs were unwritten, and which files its schedules have created.
     /// That run may have moved the user's data to one of those paths, so later schedules must treat all existing files as the user's.
     pub(super) fn end_plain_run(&mut self) -> io::Result<()> {
         _ = fs::remove_file(self.directory.join(OUTPUTS_MARK));

@@ -36,7 +36,7 @@ pub(super) struct Entry {
     pub(super) stamp: Option<Stamp>,
 }
 
-/// A file, as opposed to one of its names.
+/// The device, the inode and the link count of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Identity {
     inode: (u64, u64),
@@ -184,7 +184,8 @@ impl Entry {
         }
     }
 
-    /// Gives a file that stays its first time of modification, and remembers its stamp once that can be trusted.
+    /// Restores the modification time of a file whose contents are unchanged. Remembers its stamp, so that later resets need not
+    /// compare the contents, unless the file has changed within the last [`CLOCK_TICK`].
     fn keep_file(&mut self, path: &Path, now: &Metadata, start: SystemTime) -> io::Result<()> {
         if now.modified()? != self.source.modified()? {
             return File::open(path)?.set_modified(self.source.modified()?);

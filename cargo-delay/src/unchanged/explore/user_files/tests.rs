@@ -130,6 +130,19 @@ fn a_later_save_of_the_user_reaches_no_schedule() {
 }
 
 #[test]
+fn records_of_removed_files_do_not_pile_up() {
+    let mut run = Run::new();
+    let records = run.files.places.records.clone();
+    std::os::unix::fs::symlink(run.real("data/a"), records.join("kept")).unwrap();
+    for number in 0..3 * super::PRUNE_EVERY {
+        std::os::unix::fs::symlink(run.real(&format!("gone-{number}")), records.join(number.to_string())).unwrap();
+        let mut execution = Execution { facts: [(Fact::LeavesFiles, String::new())].into(), ..Execution::default() };
+        run.files.settle(&mut execution).unwrap();
+    }
+    assert_eq!(run.files.records().collect::<Vec<_>>(), [records.join("kept")]);
+}
+
+#[test]
 fn a_tree_of_many_directories_takes_few_restarts() {
     let mut run = Run::new();
     shell(&run.real("other"), "for i in $(seq 50); do mkdir -p $i/inner; done");
