@@ -1,5 +1,6 @@
 //! How long and how deep a test is searched.
 
+use crate::shares::CLUSTER_INCIDENT_TIME;
 use delay_formats::protocol::Shard;
 use delay_sim::wire::{Culprit, Explorer, ForcedSelect, Limits, Pace, mix};
 use std::time::Duration;
@@ -10,10 +11,6 @@ const DEFAULT_TIME: Duration = Duration::from_secs(10);
 const BASELINE_OVERTIME: Duration = Duration::from_secs(30);
 /// The same where the budget of the whole run keeps the sum in check.
 const BASELINE_OVERTIME_IN_RUN: Duration = Duration::from_secs(110);
-
-/// How long the random incidents of a cluster may run in addition to the default budget. If they finish early, an incomplete
-/// baseline may use the rest of this time, and gets no other overtime.
-pub(crate) const CLUSTER_INCIDENT_TIME: Duration = Duration::from_secs(30);
 
 /// One execution gets at least this much real time, even if the budget is spent.
 const EXECUTION_TIME_MIN: Duration = Duration::from_secs(2);
@@ -32,9 +29,6 @@ const LATER_STEPS_MIN: u32 = 5_000_000;
 /// The simulator counts steps in 32 bits, and goes on for a while after the limit.
 const STEPS_MAX: u64 = 1 << 31;
 
-/// The search with a late task and the one with forced yields each get one part in this many of a test's time and work.
-pub(crate) const SIDE_SEARCH_SHARE: u32 = 6;
-
 /// The limits and the seed of one test.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
@@ -45,7 +39,7 @@ pub struct Budget {
     pub run_share: Duration,
     /// The time that an earlier first pass has taken.
     pub spent: Duration,
-    /// The time for races of requests and at the sizes of a list, which comes on top of the default budget.
+    /// The time of incidents and generated races, which comes on top of the default budget. Only `shares.rs` changes this and `reserved`.
     pub extra: Duration,
     /// The test has nodes and random incidents.
     pub is_cluster: bool,

@@ -1,8 +1,16 @@
 //! Runs single schedules within a budget, and remembers what a passing execution looks like.
 
 use crate::{
-    accepted::Accepted, budget::Budget, excuse::SetAside, execution::Execution, fault_counts::FaultCounts,
-    names::name_requests, oracle::Oracle, outside::Outside, signature::KnownFailures,
+    accepted::Accepted,
+    budget::Budget,
+    excuse::SetAside,
+    execution::Execution,
+    fault_counts::FaultCounts,
+    names::name_requests,
+    oracle::Oracle,
+    outside::Outside,
+    shortcuts::{Shortcut, Shortcuts},
+    signature::KnownFailures,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
 use delay_sim::{
@@ -31,9 +39,14 @@ pub trait Runner {
     /// Runs the test under `schedule`. The driver fills in the outcome.
     fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution>;
 
-    /// Says that the next calls of [`Self::run`] are likely to ask for `upcoming(0)`, `upcoming(1)` and so on. The runner may begin
+    /// As [`Self::run`], but may use the `allowed` shortcuts. The execution lists those that it has used.
+    fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, _allowed: &[Shortcut]) -> io::Result<Execution> {
+        self.run(schedule, limits)
+    }
+
+    /// Says that the next calls of [`Self::run_quickly`] are likely to ask for `upcoming(0)`, `upcoming(1)` and so on. The runner may begin
     /// those schedules on other cores.
-    fn run_ahead(&mut self, _upcoming: &dyn Fn(u64) -> Schedule, _limits: Limits) {}
+    fn run_ahead(&mut self, _upcoming: &dyn Fn(u64) -> Schedule, _limits: Limits, _allowed: &[Shortcut]) {}
 
     /// The real time since the exploration of the test began.
     fn elapsed(&self) -> Duration;
@@ -88,6 +101,7 @@ pub struct Driver<R: ?Sized = dyn Runner> {
     pub accepted: Accepted,
     /// The faults of the schedules that searches for failures have run.
     pub faults: FaultCounts,
+    pub(crate) shortcuts: Shortcuts,
     pub(crate) known: KnownFailures,
     /// The first schedule on several threads, once it is known that all others there fail too.
     pub(crate) fails_for_its_flavor: Option<Schedule>,
@@ -123,6 +137,7 @@ impl<R: Runner> Driver<R> {
             set_aside: SetAside::default(),
             accepted: Accepted::default(),
             faults: FaultCounts::default(),
+            shortcuts: Shortcuts::default(),
             known: KnownFailures::default(),
             fails_for_its_flavor: None,
         }
@@ -142,15 +157,18 @@ impl Driver {
     /// Runs a schedule, and judges its execution without comparing it with serial orders or excusing it.
     pub(crate) fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
-        let mut execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
+        let Self { shortcuts, runner, .. } = self;
+        let mut run =
+            |limits| shortcuts.run(runner, (completed.as_ref().unwrap_or(schedule), limits), &shortcuts.allowed());
+        let mut execution = run(limits)?;
         for _ in 0..MISSED_CHILD_RETRIES {
             if execution.has(Fact::MissesChild) {
-                execution = self.runner.run(completed.as_ref().unwrap_or(schedule), limits)?;
+                execution = run(limits)?;
             }
         }
         // Only a second run can record the stack of the earlier access.
         if let Some(watched) = execution.culprit().filter(|_| limits.is_narrated) {
-            execution = self.runner.run(completed.as_ref().unwrap_or(schedule), Limits { watched, ..limits })?;
+            execution = run(Limits { watched, ..limits })?;
         }
         execution.time = self.runner.elapsed().saturating_sub(start);
         name_requests(&mut execution, &schedule.settings, &mut |word| self.runner.is_constant(word));

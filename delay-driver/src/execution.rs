@@ -3,12 +3,13 @@
 use crate::{
     mismatch::{Mismatch, Severity},
     outcome::observed::Observations,
+    shortcuts::Shortcut,
 };
 use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable, Source},
     wire::{
-        Activity, Addresses, Candidate, Culprit, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits,
+        Activity, Addresses, Candidate, Culprit, End, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits,
         MILLISECOND, Reply, Schedule, Settings, Suspect, Taken, Totals,
     },
 };
@@ -76,10 +77,15 @@ pub enum Outcome {
 pub struct Execution {
     /// The driver derives this from the other fields.
     pub outcome: Outcome,
+    pub end: End,
+    /// What the simulator says about that end.
+    pub end_text: String,
     /// The status from `waitpid`.
     pub status: i32,
     pub facts: BTreeMap<Fact, String>,
     pub totals: Totals,
+    /// The shortcuts that the runner has used, in their order.
+    pub shortcuts: Vec<Shortcut>,
     /// The real time that it has taken.
     pub time: Duration,
     /// The deviations that could be added to the schedule.
@@ -123,9 +129,10 @@ impl Execution {
                 Some(Reply::Callable(callable)) => execution.callables.push(callable),
                 Some(Reply::Call(call)) => execution.calls.push(call),
                 Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
+                Some(Reply::End(end, text)) if end > execution.end => (execution.end, execution.end_text) = (end, text),
                 Some(Reply::Totals(totals)) => execution.totals = totals,
                 Some(Reply::Exit(status)) => return Ok(Some(Self { status, ..execution })),
-                None => {}
+                Some(Reply::End(..)) | None => {}
             }
             bytes.clear();
         }
@@ -139,6 +146,16 @@ impl Execution {
 
     pub fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
+    }
+
+    /// The text of the execution's end, if that is `end`.
+    pub fn ended_by(&self, end: End) -> Option<&str> {
+        (self.end == end).then_some(&self.end_text)
+    }
+
+    /// Whether the program has exited with success, and no task has panicked unnoticed.
+    pub fn has_succeeded(&self) -> bool {
+        self.end == End::Exit && self.status == 0 && !self.has(Fact::UnjoinedPanic)
     }
 
     /// The calls that have led to `event`, innermost first.
@@ -206,7 +223,7 @@ impl Execution {
 
     /// The earlier access of its use after free, or else of its data race.
     pub(crate) fn culprit(&self) -> Option<Culprit> {
-        self.facts.get(&Fact::UsesFreedMemory).or(self.facts.get(&Fact::DataRace))?.parse().ok()
+        self.ended_by(End::FreedMemory).or(self.facts.get(&Fact::DataRace).map(String::as_str))?.parse().ok()
     }
 
     /// The code addresses of the first few panics.
@@ -318,29 +335,28 @@ impl Execution {
 
     /// The verdict before any excuse. `passing` is the size of a passing execution of the same test, if one is known.
     pub(crate) fn judge(&self, limits: Limits, passing: Option<Totals>) -> Outcome {
-        if let Some(why) = self.facts.get(&Fact::Unsupported) {
-            return Outcome::Unknown(why.clone());
-        }
-        if self.has(Fact::TimedOut) {
-            return Outcome::Unknown(format!("a schedule takes over {} s (see --budget)", limits.milliseconds / 1000));
-        }
-        if self.has(Fact::OutOfMemory) {
-            return Outcome::Unknown(out_of_memory(limits.memory));
-        }
         let too_long = || Outcome::Unknown("it takes more steps than --max-steps allows".to_owned());
-        Outcome::Failed(match self.status & SIGNAL_MASK {
-            SIGKILL => return Outcome::Unknown(KILLED.to_owned()),
-            _ if self.has(Fact::UsesFreedMemory) => Failure::FreedMemory,
+        Outcome::Failed(match (self.end, self.status & SIGNAL_MASK) {
+            (End::TimedOut, _) => {
+                return Outcome::Unknown(format!(
+                    "a schedule takes over {} s (see --budget)",
+                    limits.milliseconds / 1000
+                ));
+            }
+            (End::OutOfMemory, _) => return Outcome::Unknown(out_of_memory(limits.memory)),
+            (end, _) if !end.is_programs_own() => return Outcome::Unknown(self.end_text.clone()),
+            (_, SIGKILL) => return Outcome::Unknown(KILLED.to_owned()),
+            (End::FreedMemory, _) => Failure::FreedMemory,
             // The leaps of the clock may have caused such a failure.
-            _ if self.has(Fact::HasLeapt) && (self.status != 0 || self.has(Fact::Deadlock)) => return too_long(),
-            signal @ 1.. => Failure::Signal(signal),
+            (end, _) if self.has(Fact::HasLeapt) && (self.status != 0 || end == End::Deadlock) => return too_long(),
+            (_, signal @ 1..) => Failure::Signal(signal),
             _ if self.status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
-            _ if self.has(Fact::Deadlock) => Failure::Deadlock,
-            _ if self.has(Fact::Cut) && self.is_endless(passing) => Failure::Endless,
+            (End::Deadlock, _) => Failure::Deadlock,
+            (End::Cut, _) if self.is_endless(passing) => Failure::Endless,
             _ if self.has(Fact::DataRace) => Failure::DataRace,
-            _ if !self.has(Fact::Cut) => return Outcome::Passed,
-            _ => return too_long(),
+            (End::Cut, _) => return too_long(),
+            _ => return Outcome::Passed,
         })
     }
 }

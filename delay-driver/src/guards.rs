@@ -7,7 +7,7 @@
 //! server, the probe has to fail in the same way although the work beside the timer had not begun, and so left nothing half done.
 
 use crate::{driver::Driver, execution::Execution};
-use delay_sim::wire::{Fact, Limits, Schedule, Switch};
+use delay_sim::wire::{End, Fact, Limits, Schedule, Switch};
 use std::{io, rc::Rc};
 
 /// The results of so many probes are kept, since many failures have the same suspects.
@@ -45,7 +45,7 @@ impl Driver {
         }
         let execution = self.run(schedule, Limits { probe: scope, is_narrated: false, is_proving: false, ..limits })?;
         // A probe that the end of the budget has cut short is run again when the finding is confirmed, with more time.
-        if !execution.has(Fact::TimedOut) {
+        if execution.end != End::TimedOut {
             if self.probes.len() == PROBES_MAX {
                 self.probes.clear();
             }

@@ -5,24 +5,18 @@
 
 use crate::{
     allowance,
-    budget::{Budget, CLUSTER_INCIDENT_TIME},
+    budget::Budget,
     driver::Driver,
     execution::Outcome,
     random_incidents::{Incidents, applies, is_cluster},
     risk::Risk,
     search::Pass,
+    shares::{INCIDENT_TIME, Work},
     survey::{Stop, Survey},
 };
 use delay_formats::numbers::count;
-use delay_sim::wire::Fact;
+use delay_sim::wire::{End, Fact};
 use std::time::Duration;
-
-/// How long the incidents of a test without nodes may run in addition to the default budget. A cluster that has reached its
-/// required number of incidents also stops after this time.
-const DEFAULT_TIME: Duration = Duration::from_secs(10);
-
-/// The other searches of a cluster get one part in this many of a budget that the user has set.
-const OTHER_SEARCHES_DIVISOR: u32 = 8;
 
 /// Incidents do this much work in the ordinary build, which takes a few seconds, before the test asks for a fast build.
 const TRIAL_WORK: u64 = 4_000_000;
@@ -33,38 +27,20 @@ const FAST_BUILD_TIME_MIN: Duration = Duration::from_secs(10);
 
 /// Searches random incidents. With a budget that the user has set, they run both before and after the baseline.
 pub(crate) fn explore(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
-    let is_default = driver.budget.is_default();
-    let reserved = std::mem::take(&mut driver.budget.reserved);
-    let is_over = is_default && pass == Pass::Second || survey.has_outage_risk();
-    if is_over || !applies(&survey.first) || driver.budget.max_delays == Some(0) {
+    let is_over = driver.budget.is_default() && pass == Pass::Second || survey.has_outage_risk();
+    if !applies(&survey.first) || driver.budget.max_delays == Some(0) {
         return Ok(());
     }
-    if survey.incidents.is_none() {
+    if survey.incidents.is_none() && !is_over {
         survey.incidents = Incidents::measure(driver, &survey.default.settings)?;
     }
     let Some(mut incidents) = survey.incidents.take() else { return Ok(()) };
-    let is_cluster = is_cluster(&survey.first);
-    let (before, began) = (driver.budget.extra, driver.runner.elapsed());
-    driver.budget.is_cluster = is_cluster;
-    driver.budget.extra += if is_cluster { CLUSTER_INCIDENT_TIME } else { DEFAULT_TIME };
-    let left = driver.time_left();
-    let for_cluster = left.saturating_sub(left / OTHER_SEARCHES_DIVISOR);
-    let share = match pass {
-        Pass::First if is_cluster && is_default => left / 4 * 3,
-        Pass::First if is_cluster && driver.budget.time.is_some() => for_cluster.min(CLUSTER_INCIDENT_TIME),
-        Pass::First if is_default => left / 2,
-        Pass::First => left / 4,
-        Pass::Second if is_cluster && driver.budget.time.is_some() => reserved.min(left),
-        Pass::Second => left / 4 * 3,
-    };
-    let result = search(&mut incidents, driver, survey, began.saturating_add(share));
-    // With the default budget, the time of the incidents and of minimising is not taken from the other searches.
-    driver.budget.extra = before + driver.runner.elapsed().saturating_sub(began);
-    let goes_on = result.is_ok() && !survey.has_outage_risk() && !incidents.is_done(driver, Duration::ZERO);
-    if goes_on && pass == Pass::First && is_cluster && driver.budget.time.is_some() {
-        driver.budget.reserved = for_cluster.saturating_sub(share);
-    }
-    driver.runner.renew_deadline();
+    driver.budget.is_cluster = is_cluster(&survey.first);
+    let work = if pass == Pass::First { Work::FirstIncidents } else { Work::LaterIncidents };
+    let result = driver.with_incident_time(work, |driver, time| {
+        search(&mut incidents, driver, survey, if is_over { Duration::ZERO } else { time })?;
+        Ok(!survey.has_outage_risk() && !incidents.is_done(driver, Duration::ZERO))
+    });
     survey.incidents = Some(incidents);
     result
 }
@@ -77,9 +53,9 @@ fn fast_build_pays(incidents: &Incidents, budget: &Budget) -> bool {
     incidents.work >= TRIAL_WORK && has_much_work && budget.time.is_none_or(|time| time >= FAST_BUILD_TIME_MIN)
 }
 
-/// Takes samples until the runner's clock reaches the `deadline`.
-fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, deadline: Duration) -> Result<(), Stop> {
-    let time_for_more = driver.runner.elapsed().saturating_add(DEFAULT_TIME);
+/// Takes samples for at most this much `time`.
+fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, time: Duration) -> Result<(), Stop> {
+    let [deadline, time_for_more] = [time, INCIDENT_TIME].map(|time| driver.runner.elapsed().saturating_add(time));
     while let now = driver.runner.elapsed()
         && now < deadline
         && !incidents.is_done(driver, time_for_more.saturating_sub(now))
@@ -93,11 +69,11 @@ fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, d
         incidents.settings = survey.without_known_risks(&incidents.settings);
         let (budget, limits) = (driver.budget, driver.budget.limits(driver.time_left()));
         let upcoming = |ahead| incidents.sample(&budget, budget.incident_number(incidents.samples + ahead));
-        driver.runner.run_ahead(&upcoming, limits);
+        driver.runner.run_ahead(&upcoming, limits, &driver.shortcuts.allowed());
         let requested = upcoming(0);
         let execution = driver.run(&requested, limits)?;
         // The end of the budget may cut the last sample short.
-        if execution.has(Fact::TimedOut) && driver.time_left().is_zero() {
+        if execution.end == End::TimedOut && driver.time_left().is_zero() {
             break;
         }
         incidents.samples += 1;

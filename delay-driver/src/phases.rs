@@ -5,12 +5,12 @@
 
 use crate::{
     allowance::{self, Allowance},
-    budget::SIDE_SEARCH_SHARE,
     driver::Driver,
     execution::Execution,
     incident_search, races,
     risk::{Risk, Search},
     search::{Pass, Searched, find_execution, find_failure},
+    shares::{SIDE_SEARCH_SHARE, Work},
     strategies::Sampler,
     survey::{MultiThread, Stop, Survey},
 };
@@ -19,9 +19,6 @@ use std::{io, mem, time::Duration};
 
 /// If this many schedules fail on several threads and none passes, the test is taken to depend on its flavor.
 const FLAVOR_SCHEDULES: u64 = 32;
-
-/// The checks of memory get one part in this many of a test's time, because the user has asked for them.
-const MEMORY_SEARCH_SHARE: u32 = 2;
 
 /// A postponed test begins anew. So it is postponed only if its baselines have taken less than this.
 const REPEATED_TIME_MAX: Duration = Duration::from_secs(2);
@@ -81,10 +78,10 @@ fn should_postpone(driver: &Driver, survey: &Survey) -> bool {
 
 fn run_phases(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
     incident_search::explore(driver, survey, pass)?;
-    let share = driver.time_left() / SIDE_SEARCH_SHARE;
-    let for_lateness = survey.lateness_settings().map_or(Duration::ZERO, |_| share);
-    let for_yields = survey.yield_settings().map_or(Duration::ZERO, |_| share);
-    let for_memory = survey.memory_settings().map_or(Duration::ZERO, |_| driver.time_left() / MEMORY_SEARCH_SHARE);
+    let share = |settings: Option<Settings>, work| settings.map_or(Duration::ZERO, |_| driver.time_for(work));
+    let for_lateness = share(survey.lateness_settings(), Work::SideSearch);
+    let for_yields = share(survey.yield_settings(), Work::SideSearch);
+    let for_memory = share(survey.memory_settings(), Work::MemoryChecks);
     let phases: [(Phase, Duration); 5] = [
         (as_written, for_memory + for_lateness + for_yields),
         (on_several_threads, for_memory + for_lateness + for_yields),

@@ -7,7 +7,7 @@ use crate::{
     outside::{local, refusal},
     survey::Stop,
 };
-use delay_sim::wire::{Fact, Limits, Pace, Schedule};
+use delay_sim::wire::{End, Fact, Limits, Pace, Schedule};
 use std::{io, rc::Rc, time::Duration};
 
 /// How many schedules may show that a refused address is one at which the test itself listens.
@@ -17,7 +17,7 @@ impl Driver {
     /// The outcome of an execution that was refused a connection to something outside the test, however it has ended.
     pub(crate) fn judge_refusal(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<Option<Outcome>> {
         self.outside.learn_bindings(execution);
-        if self.outside.refused(execution).and_then(local).is_some() && !execution.has(Fact::TimedOut) {
+        if self.outside.refused(execution).and_then(local).is_some() && execution.end != End::TimedOut {
             self.look_for_bindings(schedule, execution)?;
         }
         Ok(self.outside.refused(execution).map(|address| {
@@ -37,7 +37,7 @@ impl Driver {
         let plain = self.runner.run(&with(Vec::new()), limits)?;
         self.outside.learn_bindings(&plain);
         for candidate in plain.candidates.iter().rev().filter(|it| !it.is_choice).take(SCHEDULES_FOR_BINDINGS) {
-            if self.outside.refused(refused).is_some() && !plain.has(Fact::Cut) {
+            if self.outside.refused(refused).is_some() && plain.end != End::Cut {
                 let other = self.runner.run(&with(vec![candidate.deviation.clone()]), limits)?;
                 self.outside.learn_bindings(&other);
             }
@@ -93,7 +93,7 @@ impl Driver {
         if execution.failure().is_some() {
             return Err(Stop::FailsInRealTime(Box::new(default.clone()), execution));
         }
-        Ok(execution.has(Fact::SkipsRealTime) || execution.has(Fact::TimedOut))
+        Ok(execution.has(Fact::SkipsRealTime) || execution.end == End::TimedOut)
     }
 
     /// Stops the exploration if the `default` schedule, which has passed before, fails now.

@@ -12,7 +12,7 @@ use crate::{
     strategies::Sampler,
 };
 use delay_formats::numbers::count;
-use delay_sim::wire::{Fact, Limits, Schedule, Settings};
+use delay_sim::wire::{End, Limits, Schedule, Settings};
 use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
 /// One in this many schedules runs twice, to notice a nondeterministic test. The second schedule is the first of those.
@@ -196,7 +196,7 @@ fn search(
         let (schedules, took) = (searched.schedules(), driver.runner.elapsed().saturating_sub(began));
         // The end of the budget may cut the last schedule short. That is no fault of the test, unless the others were far quicker.
         let is_cut_by_budget =
-            execution.has(Fact::TimedOut) && searched.time / schedules as u32 * OUTLIER_FACTOR > took;
+            execution.end == End::TimedOut && searched.time / schedules as u32 * OUTLIER_FACTOR > took;
         if let Outcome::Unknown(why) = &execution.outcome
             && !is_cut_by_budget
         {

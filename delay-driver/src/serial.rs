@@ -14,7 +14,7 @@ use crate::{
 };
 use delay_sim::{
     scenario::{FAILS, PANICS, REQUESTS, Scenario, Source, Status, Tempo, Text},
-    wire::{Explorer, Fact, Limits, Schedule, Settings, Switch},
+    wire::{End, Explorer, Fact, Limits, Schedule, Settings, Switch},
 };
 use std::{io, rc::Rc, time::Duration};
 
@@ -30,7 +30,7 @@ fn ending(scenario: &Scenario, execution: &Execution) -> Option<Ending> {
         _ if scenario.race != REQUESTS => None,
         Outcome::Unknown(_) => None,
         Outcome::Failed(Failure::Test) => Some(Ending::Fails),
-        _ if execution.has(Fact::Deadlock) || execution.has(Fact::Cut) => Some(Ending::Hangs),
+        _ if matches!(execution.end, End::Deadlock | End::Cut) => Some(Ending::Hangs),
         _ => Some(Ending::Passes),
     }
 }
@@ -161,7 +161,7 @@ impl Driver {
         self.oracle.oversized.extend(execution.observations.oversized());
         let is_over = execution.calls.iter().all(|call| call.status == Status::Returned);
         match execution.outcome {
-            Outcome::Unknown(_) if is_over && execution.has(Fact::Cut) => execution.outcome = Outcome::Passed,
+            Outcome::Unknown(_) if is_over && execution.end == End::Cut => execution.outcome = Outcome::Passed,
             Outcome::Failed(Failure::Signal(_) | Failure::FreedMemory) | Outcome::Unknown(_) => return Ok(false),
             _ => {}
         }

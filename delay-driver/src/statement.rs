@@ -4,21 +4,17 @@
 //! is the exception: a cluster passes if its random incidents pass, and its result line then says that the baseline is incomplete.
 
 use crate::{
-    budget::Budget,
-    checks::{Account, Gap},
-    excuse::SetAside,
-    fault_counts::FaultCounts,
-    risk::Risk,
+    checks::{Account, Remark},
+    driver::Driver,
     search::Searched,
     strategies::Coverage,
-    survey::{MultiThread, Survey},
+    survey::Survey,
 };
 use delay_formats::{
-    coverage::{Conditions, Limit, LimitKind, Summary},
+    coverage::{Limit, LimitKind, Summary},
     numbers::{count, grouped},
 };
-use delay_sim::wire::{Fact, Fault, Schedule, Switch};
-use std::{collections::BTreeSet, io};
+use delay_sim::wire::{Fact, Switch};
 
 const NO_CHOICE: &str = "its first schedule offers no choice";
 
@@ -31,14 +27,6 @@ const FEW_INCIDENTS: &str = "the search ended after few incidents, so rare failu
 
 const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, so single delays and faults were tried at only some places; \
                                 -v has the numbers, and a larger --budget tries more";
-
-const ASSUMES_SEQ_CST: &str =
-    "a pass assumes that there are no data races, and treats all atomics as SeqCst; --check-memory checks both";
-const POISONS: &str = "freed memory was poisoned, and a second free would have failed";
-const NO_QUARANTINE: &str =
-    "freed memory was not checked, because the test passes only if the allocator reuses addresses at once";
-const OTHER_ALLOCATOR: &str =
-    "the test has an allocator of its own, so freed memory, data races and weak orderings were not checked";
 
 const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until the other tasks wait; other schedules are sampled, \
                        so a pass is no proof";
@@ -61,98 +49,52 @@ pub struct Statement {
 }
 
 impl Statement {
-    /// Describes `survey`. `title` says in one line how a failing schedule ends.
-    pub fn new(
-        survey: &Survey,
-        budget: &Budget,
-        conditions: &Conditions,
-        set_aside: &SetAside,
-        faults: &FaultCounts,
-        title: impl FnOnce(&Schedule) -> io::Result<String>,
-    ) -> io::Result<Self> {
-        let account = Account { survey, budget, faults };
-        let mut statement = Self {
-            pass: Summary {
-                clauses: clauses(account, conditions, set_aside),
-                limits: limits(account, set_aside),
-                is_sequential: is_sequential(survey) && survey.races.schedules == 0,
-                has_no_choice: survey.as_written.is_none()
-                    && survey.multi_thread_search().is_none()
-                    && survey.races.schedules == 0,
-                has_only_failures: false,
-            },
-            work: work(account),
-            has_partial_baseline: account.has_partial_baseline(),
-            set_aside: set_aside.summary(),
-            lines: vec![headline(survey)],
-            doubts: Vec::new(),
-        };
-        if let MultiThread::AlwaysFails(schedule) = &survey.multi_thread {
-            let title = title(schedule)?;
-            statement
-                .lines
-                .push(format!("(the test needs a single thread: on several threads every schedule ends with {title})"));
-        }
-        statement.lines.extend(survey.incidents.as_ref().map(|it| count(it.samples, "random incident")));
-        statement.lines.extend(account.has_few_incidents().then(|| FEW_INCIDENTS.to_owned()));
-        statement.lines.extend(survey.as_written.as_ref().and_then(faults_tried));
-        statement.lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
-        statement.lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
-        statement.lines.extend(memory_claim(survey).map(|claim| format!("{claim} further schedules")));
-        statement.lines.extend(survey.races.claims.iter().chain(&survey.races.lines).cloned());
-        for gap in account.gaps() {
-            match gap {
-                Gap::Open(cause) => statement.doubts.push(cause),
-                Gap::Note(note) => statement.add_note(&note),
-                Gap::Detail(line) => statement.lines.push(line),
+    /// Makes the verdict, the claim and the notes. `flavor_failure` says in one line how [`Survey::always_failing`] ends.
+    pub fn new(survey: &Survey, driver: &Driver, flavor_failure: Option<&str>) -> Self {
+        let (account, Driver { set_aside, conditions, budget, .. }) = (Account { survey, driver }, driver);
+        let (mut lines, mut doubts, mut limits) = (vec![headline(survey)], Vec::new(), limits(account));
+        lines.extend(flavor_failure.map(|title| {
+            format!("(the test needs a single thread: on several threads every schedule ends with {title})")
+        }));
+        lines.extend(survey.incidents.as_ref().map(|it| count(it.samples, "random incident")));
+        lines.extend(account.has_few_incidents().then(|| FEW_INCIDENTS.to_owned()));
+        lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
+        lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
+        lines.extend(survey.races.claims.iter().chain(&survey.races.lines).cloned());
+        // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
+        let mut counts: Vec<_> = [work(account)].into_iter().chain(set_aside.summary()).collect();
+        for remark in accepted(account).into_iter().chain(account.settle()) {
+            match remark {
+                Remark::Claim(claim) => counts.push(claim),
+                Remark::Open(cause) => doubts.push(cause),
+                Remark::Note(note) => {
+                    limits.push(LimitKind::Remark.of(&note));
+                    lines.push(note);
+                }
+                Remark::Detail(line) => lines.push(line),
             }
         }
-        statement.add_conditions(conditions, survey, budget);
-        statement.lines.extend(remarks(survey).chain(one_thread_warning(survey).map(|it| it.to_string())));
-        statement.lines.extend(set_aside.lines());
-        Ok(statement)
-    }
-
-    /// Names the `risks` that the user has accepted for this test in the first clause of a pass, since no search has tried those.
-    pub fn add_accepted(&mut self, risks: &BTreeSet<Risk>) {
-        if !risks.is_empty() {
-            let names: Vec<String> = risks.iter().map(|risk| format!("`{risk}`")).collect();
-            self.pass.extend_first_clause(&format!(", without the accepted {}", names.join(" and ")));
-        }
-    }
-
-    /// Says what the result assumes about memory. A pass shows that as a footnote if the workspace `has_unsafe` code or weak orderings.
-    pub fn add_memory(&mut self, survey: &Survey, has_unsafe: bool) {
-        let has_other_allocator = survey.first.has(Fact::HasOtherAllocator);
-        let freed = if survey.requested.has(Switch::NoQuarantine) { NO_QUARANTINE } else { POISONS };
-        self.lines.extend((!has_other_allocator).then(|| freed.to_owned()));
-        let assumption = if has_other_allocator { OTHER_ALLOCATOR } else { ASSUMES_SEQ_CST };
-        if survey.requested.checks_memory() || survey.memory_obstacle.is_some() {
-            return;
-        }
-        if has_unsafe || survey.first.has(Fact::HasWeakAtomics) {
-            self.add_note(assumption);
+        let is_exhausted = survey.searches().all(|searched| searched.sampler.is_exhausted());
+        let remedy = if is_exhausted {
+            "; no schedule is left to try".to_owned()
         } else {
-            self.lines.push(assumption.to_owned());
-        }
-    }
-
-    /// Counts the accepted findings with these `names`, which the searches have met, in the first clause of a pass.
-    pub fn add_accepted_findings(&mut self, names: &[&str]) {
-        if !names.is_empty() {
-            self.pass.extend_first_clause(&format!(", {}", count(names.len() as u64, "accepted finding")));
-            self.lines.extend(names.iter().map(|name| format!("accepted: {name}")));
-        }
-    }
-
-    /// Counts the injected `faults` in the first clause of a pass, and names the kinds that have applied nowhere.
-    pub fn add_faults(&mut self, faults: &FaultCounts) {
-        for (separator, text) in [(", ", faults.injected()), (", but ", faults.inert())] {
-            if let Some(text) = text {
-                self.pass.extend_first_clause(&format!("{separator}{text}"));
-                self.lines.push(text);
-            }
-        }
+            format!(" (see {})", budget.limiting_option())
+        };
+        doubts.extend(conditions.unmet().map(|unmet| format!("{unmet}{remedy}")));
+        lines.extend(conditions.lines());
+        lines.extend(remarks(survey).chain(one_thread_warning(survey).map(|it| it.to_string())));
+        lines.extend(set_aside.lines());
+        let pass = Summary {
+            clauses: [counts.join(", ")].into_iter().chain(later_clauses(account)).collect(),
+            limits,
+            is_sequential: is_sequential(survey) && survey.races.schedules == 0,
+            has_no_choice: survey.as_written.is_none()
+                && survey.multi_thread_search().is_none()
+                && survey.races.schedules == 0,
+            has_only_failures: false,
+        };
+        let has_partial_baseline = account.has_partial_baseline();
+        Self { pass, work: work(account), has_partial_baseline, set_aside: set_aside.summary(), lines, doubts }
     }
 
     /// The first doubt, or what the pass means.
@@ -173,22 +115,19 @@ impl Statement {
         let doubts = self.doubts.iter().map(|doubt| format!("inconclusive: {doubt}"));
         self.lines.iter().cloned().chain(doubts).collect::<Vec<_>>().join("\n  ")
     }
+}
 
-    fn add_conditions(&mut self, conditions: &Conditions, survey: &Survey, budget: &Budget) {
-        self.lines.extend(conditions.lines());
-        let Some(unmet) = conditions.unmet() else { return };
-        if survey.searches().all(|searched| searched.sampler.is_exhausted()) {
-            self.doubts.push(format!("{unmet}; no schedule is left to try"));
-        } else {
-            self.doubts.push(format!("{unmet} (see {})", budget.limiting_option()));
-        }
-    }
-
-    /// Adds a `note` that a pass shows too.
-    pub fn add_note(&mut self, note: &str) {
-        self.lines.push(note.to_owned());
-        self.pass.limits.push(LimitKind::Remark.of(note));
-    }
+/// Names the risks that the user has accepted, since no search has tried those, and the accepted findings that the searches have met.
+fn accepted(Account { survey, driver }: Account<'_>) -> Vec<Remark> {
+    let risks: Vec<String> = survey.accepted_risks.iter().map(|risk| format!("`{risk}`")).collect();
+    let mut found = driver.accepted.results(&survey.requested);
+    found.retain(|(_, is_found)| *is_found);
+    let claims = [
+        (!risks.is_empty()).then(|| format!("without the accepted {}", risks.join(" and "))),
+        (!found.is_empty()).then(|| count(found.len() as u64, "accepted finding")),
+    ];
+    let details = found.iter().map(|(name, _)| Remark::Detail(format!("accepted: {name}")));
+    claims.into_iter().flatten().map(Remark::Claim).chain(details).collect()
 }
 
 /// How many schedules the searches and the incidents have run, without those of generated races.
@@ -208,19 +147,9 @@ fn work(account @ Account { survey, .. }: Account<'_>) -> String {
     survey.races.claims.first().map_or(total.clone(), |race| format!("{race} in {total}"))
 }
 
-/// The clauses of a pass: the number of schedules, and what was exhaustive.
-fn clauses(
-    account @ Account { survey, .. }: Account<'_>,
-    conditions: &Conditions,
-    set_aside: &SetAside,
-) -> Vec<String> {
-    // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
-    let mut counts = vec![work(account)];
-    // In a cluster, the single crashes are only a small part of the faults.
-    let single_faults = survey.as_written.as_ref().filter(|_| survey.incidents.is_none()).and_then(faults_tried);
-    counts.extend(memory_claim(survey).into_iter().chain(set_aside.summary()).chain(single_faults));
-    let mut clauses = vec![counts.join(", ")];
-    clauses.extend(conditions.all_held());
+/// The clauses of a pass that follow its counts: the conditions that have held, and what was exhaustive.
+fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<String> {
+    let mut clauses: Vec<_> = driver.conditions.all_held().into_iter().collect();
     clauses.extend(survey.races.claims.iter().skip(1).cloned());
     // The remaining clauses would describe only the serial runs of the test.
     if survey.races.schedules > 0 {
@@ -251,18 +180,8 @@ fn clauses(
     clauses
 }
 
-/// Says which checks of `--check-memory` have found nothing, and in how many schedules.
-fn memory_claim(survey: &Survey) -> Option<String> {
-    let settings = survey.memory.first()?.sampler.settings();
-    let checks = [(Switch::DataRaces, "data races"), (Switch::StaleReads, "stale reads")];
-    let names: Vec<&str> =
-        checks.into_iter().filter(|(switch, _)| settings.has(*switch)).map(|(_, name)| name).collect();
-    let schedules = survey.memory.iter().map(Searched::schedules).sum();
-    Some(format!("{} checked in {}", names.join(" and "), grouped(schedules)))
-}
-
 /// The limits of a pass. Unlike its clauses, none of these is ever left out.
-fn limits(account @ Account { survey, .. }: Account<'_>, set_aside: &SetAside) -> Vec<Limit> {
+fn limits(account @ Account { survey, driver }: Account<'_>) -> Vec<Limit> {
     let has_unknown =
         survey.searches().any(|it| !it.unknown.is_empty()) || survey.incidents.iter().any(|it| !it.unknown.is_empty());
     let gaps = [
@@ -271,7 +190,7 @@ fn limits(account @ Account { survey, .. }: Account<'_>, set_aside: &SetAside) -
         (has_unknown, "some schedules neither passed nor failed; -v says why"),
         (survey.first.has(Fact::HasLeapt), LEAPT),
     ];
-    let excuses = set_aside.counts().into_keys();
+    let excuses = driver.set_aside.counts().into_keys();
     let excuses = excuses.map(|excuse| format!("failures were set aside because {}", excuse.explanation()));
     let remarks = excuses.chain(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
     remarks.map(|text| LimitKind::Remark.of(text)).chain(one_thread_warning(survey)).collect()
@@ -282,18 +201,6 @@ fn is_sequential(survey: &Survey) -> bool {
     !survey.first.has(Fact::HasTasks)
         && !survey.first.has(Fact::HasOrders)
         && survey.searches().all(|searched| !searched.sampler.coverage().has_overlap)
-}
-
-/// How many single crashes and I/O errors a search has tried, if any.
-fn faults_tried(searched: &Searched) -> Option<String> {
-    let Coverage { faults, has_untried_faults, crash_points, tried_crash_points, .. } = searched.sampler.coverage();
-    let points = format!("{} of {}", grouped(*tried_crash_points), count(*crash_points, "crash point"));
-    let text = |(fault, tried): (&Fault, &u64)| match fault {
-        Fault::Crash => format!("{} at {points}", count(*tried, "crash state")),
-        _ => count(*tried, "I/O error"),
-    };
-    let counts: Vec<String> = faults.iter().map(text).collect();
-    (!counts.is_empty()).then(|| counts.join(" and ") + if *has_untried_faults { ", with more left" } else { "" })
 }
 
 fn headline(survey: &Survey) -> String {

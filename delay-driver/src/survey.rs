@@ -13,7 +13,7 @@ use crate::{
     strategies::Sampler,
 };
 use delay_formats::protocol::Pairs;
-use delay_sim::wire::{Explorer, Fact, Limits, Schedule, Settings, Switch};
+use delay_sim::wire::{End, Explorer, Fact, Limits, Schedule, Settings, Switch};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     io,
@@ -112,6 +112,10 @@ pub struct Survey {
     pub pairs: Option<Pairs>,
     /// The pairs of routes that are not to be raced.
     pub accepted_races: Vec<String>,
+    /// The kinds of risk that the user has accepted for this test, and that are not searched.
+    pub accepted_risks: BTreeSet<Risk>,
+    /// The workspace has `unsafe` code.
+    pub has_unsafe: bool,
     /// Why the binary cannot have the checks of memory that the user has asked for, as the end of a sentence.
     pub memory_obstacle: Option<String>,
     /// The exploration will go on after a failure.
@@ -141,6 +145,8 @@ impl Survey {
             races: Races::default(),
             pairs: None,
             accepted_races: Vec::new(),
+            accepted_risks: BTreeSet::new(),
+            has_unsafe: false,
             memory_obstacle: None,
             wants_all_findings: false,
             is_postponed: false,
@@ -164,7 +170,7 @@ impl Survey {
                 driver.budget.adapt_steps(first.totals.steps);
                 return Ok(Self { default, first, ..survey });
             }
-            if first.has(Fact::TimedOut)
+            if first.end == End::TimedOut
                 && driver.budget.is_first_pass
                 && driver.budget.is_limited_by_run()
                 && driver.outside.refusal.is_none()
@@ -180,7 +186,7 @@ impl Survey {
                         .execute(&default.with(switch), driver.budget.limits(driver.baseline_time_left()))?
                         .passes())
             };
-            let reads_freed_memory = first.has(Fact::UsesFreedMemory) || passes_with(Switch::NoPoison)?;
+            let reads_freed_memory = first.end == End::FreedMemory || passes_with(Switch::NoPoison)?;
             if !reads_freed_memory && passes_with(Switch::NoQuarantine)? {
                 survey.requested = survey.requested.with(Switch::NoQuarantine);
                 continue;
@@ -207,6 +213,11 @@ impl Survey {
 
     pub(crate) fn multi_thread_search(&self) -> Option<&Searched> {
         if let MultiThread::Searched(searched) = &self.multi_thread { Some(searched) } else { None }
+    }
+
+    /// A schedule that fails on several threads, if all that were tried there do.
+    pub fn always_failing(&self) -> Option<&Schedule> {
+        if let MultiThread::AlwaysFails(schedule) = &self.multi_thread { Some(schedule) } else { None }
     }
 
     /// Whether a test that is written for one thread has run on several, with a verdict for each schedule.
@@ -339,7 +350,7 @@ fn is_intended_panic(driver: &mut Driver, finding: &Finding) -> io::Result<bool>
     for (offset, explorer) in (0..INTENDED_PANIC_SEEDS).zip(Explorer::ALL.iter().cycle()) {
         let settings = Settings { explorer: *explorer, ..lingering.clone() };
         let execution = driver.run_to_end(&Schedule::new(settings, finding.schedule.seed + offset, Vec::new()))?;
-        if !execution.has(Fact::TimedOut) && !execution.panics().contains(&panic) {
+        if execution.end != End::TimedOut && !execution.panics().contains(&panic) {
             return Ok(false);
         }
     }

@@ -7,6 +7,7 @@ pub(crate) mod cache;
 pub(crate) mod cargo_config;
 mod cargo_env;
 pub(crate) mod instrument;
+pub(crate) mod kind;
 pub(crate) mod proof;
 pub(crate) mod toolchain;
 pub(crate) mod workspace;

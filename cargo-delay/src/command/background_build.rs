@@ -5,7 +5,7 @@
 
 use super::find;
 use crate::{
-    build::{workspace::Workspace, wrapped::Wrapped},
+    build::{kind::BuildKind, workspace::Workspace, wrapped::Wrapped},
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
     model::{Call, optimise},
@@ -59,7 +59,8 @@ impl Drop for RunningCargo<'_> {
 impl OptimisedBuild for BackgroundBuild<'_> {
     fn start(&mut self) -> Result<(), Error> {
         let packages = self.workspace.package_words(self.arguments).unwrap_or_default();
-        let Call { mut command, lock, .. } = Call::new(self.workspace, &packages, self.arguments, self.output, false)?;
+        let Call { mut command, lock, .. } =
+            Call::new(self.workspace, &packages, self.arguments, self.output, BuildKind::Optimised)?;
         let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         let child = child.map_err(|error| Error::Process { program: "cargo test --no-run".to_owned(), error })?;
         self.cargo = Some(RunningCargo { child, _lock: lock });
@@ -71,9 +72,11 @@ impl OptimisedBuild for BackgroundBuild<'_> {
     }
 
     fn finish(mut self) -> Result<Vec<Test>, Error> {
-        while !self.has_ended() && self.interrupt.wish() == Wish::GoOn {
-            thread::sleep(POLL);
-        }
+        BuildKind::Optimised.with_heartbeat(self.output, || {
+            while !self.has_ended() && self.interrupt.wish() == Wish::GoOn {
+                thread::sleep(POLL);
+            }
+        });
         self.cargo = None;
         if self.interrupt.wish() != Wish::GoOn {
             return Err(Error::Interrupted);

@@ -7,7 +7,9 @@ use crate::{
     build::{
         binaries,
         binary::TestBinary,
-        command, run_cargo,
+        command,
+        kind::BuildKind,
+        run_cargo,
         workspace::{Workspace, can_hold_tests},
         wrapped::Wrapped,
     },
@@ -33,15 +35,15 @@ impl<'w> Call<'w> {
         packages: &[OsString],
         arguments: &CargoArgs,
         output: &OutputArgs,
-        is_provisional: bool,
+        kind: BuildKind,
     ) -> Result<Self, Error> {
         if watch::applies(workspace, arguments) {
             let wrapped = watch::prepare(workspace, arguments)?;
             let mut command = wrapped.cargo(packages, arguments, output);
-            command.args(optimise::watched(workspace, arguments, is_provisional));
+            command.args(optimise::watched(workspace, arguments, kind));
             return Ok(Self { command, optimised: Vec::new(), lock: Some(wrapped) });
         }
-        let (optimised, words) = optimise::unwatched(workspace, arguments, is_provisional);
+        let (optimised, words) = optimise::unwatched(workspace, arguments, kind);
         let mut command = command(packages, arguments, output);
         command.args(words);
         Ok(Self { command, optimised, lock: None })
@@ -56,9 +58,10 @@ pub(crate) fn build(
     output: &OutputArgs,
 ) -> Result<Vec<TestBinary>, Error> {
     let is_wanted = |package: &Package| can_hold_tests(package) || arguments.packages.is_explicit();
-    let Call { command, mut optimised, lock: _lock } =
-        Call::new(workspace, packages, arguments, output, optimise::is_provisional(workspace, arguments))?;
-    let products = run_cargo(command)?;
+    let kind =
+        if optimise::is_provisional(workspace, arguments) { BuildKind::Provisional } else { BuildKind::Optimised };
+    let Call { command, mut optimised, lock: _lock } = Call::new(workspace, packages, arguments, output, kind)?;
+    let products = kind.with_heartbeat(output, || run_cargo(command))?;
     let was_fresh = |package: &str| products.libraries.get(&package.replace('-', "_")).copied();
     optimised.retain(|package| was_fresh(package).is_some());
     if !output.quiet && optimised.iter().any(|package| was_fresh(package) == Some(false)) {

@@ -4,7 +4,7 @@
 //! which is not optimised. `run/provisional.rs` decides when that build is too slow. Once the optimised build exists, a file tells all later builds.
 
 use crate::{
-    build::{workspace::Workspace, wrapper::write},
+    build::{kind::BuildKind, workspace::Workspace, wrapper::write},
     cli::cargo::CargoArgs,
     exit::error::Error,
 };
@@ -59,10 +59,10 @@ pub(crate) fn set_provisional_time(workspace: &Workspace, time: Duration) {
 pub(super) fn unwatched(
     workspace: &Workspace,
     arguments: &CargoArgs,
-    is_provisional: bool,
+    kind: BuildKind,
 ) -> (Vec<&'static str>, Vec<OsString>) {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
-    let is_open = |package: &&str| !is_provisional && settings.leaves_open(arguments.profile(), package);
+    let is_open = |package: &&str| kind == BuildKind::Optimised && settings.leaves_open(arguments.profile(), package);
     let packages: Vec<&str> = ENGINE.into_iter().chain(SOLVER).filter(is_open).collect();
     let words = packages.iter().flat_map(|package| settings.words(package)).collect();
     (packages, words)
@@ -73,13 +73,13 @@ pub(super) fn unwatched(
 /// That build shares nothing with `cargo test`, so it has its own settings for the engine. The code under test is optimised
 /// with the engine: the members of the workspace, and the API that they call at every step. Other dependencies keep their level,
 /// because most of them never run in a search. A debugger needs the members unoptimised.
-pub(super) fn watched(workspace: &Workspace, arguments: &CargoArgs, is_provisional: bool) -> Vec<OsString> {
+pub(super) fn watched(workspace: &Workspace, arguments: &CargoArgs, kind: BuildKind) -> Vec<OsString> {
     let settings = Settings::load(workspace.root().as_std_path(), arguments);
     let engine = || ENGINE.into_iter().chain(SOLVER);
     // Users neither edit nor debug our packages, even if cargo finds them by a path.
     let ours = PACKAGES.into_iter().flat_map(|package| ["debug", "incremental"].map(|key| word(package, key, "false")));
     let common = ours.chain(settings.build_script_word());
-    if is_provisional {
+    if kind == BuildKind::Provisional {
         return common.chain(engine().map(|package| word(package, "opt-level", "0"))).collect();
     }
     let members = workspace.members().into_iter().filter(|member| !arguments.is_debugged && !PACKAGES.contains(member));

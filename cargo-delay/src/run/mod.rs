@@ -10,6 +10,7 @@ pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
 pub(crate) mod provisional;
+mod restarts;
 pub(crate) mod rounds;
 pub(crate) mod strict;
 mod watchdog;

@@ -5,11 +5,7 @@
 //!
 //! Invariant: a run that ends earlier, for example at a failure, does not wait for the optimised build.
 
-use super::{
-    OnFailure, Plan, Provisional, RunEvent,
-    interrupt::Wish,
-    outcome::{Leave, Status, TestRun},
-};
+use super::{Plan, Provisional, RunEvent, interrupt::Wish, restarts::Restarts};
 use crate::{exit::error::Error, suite::discover::Test};
 use delay_formats::protocol::Overrides;
 use std::{
@@ -43,16 +39,6 @@ pub(crate) trait OptimisedBuild {
     fn finish(self) -> Result<Vec<Test>, Error>;
 }
 
-/// A test that has no result yet.
-struct Entry {
-    /// The test's place in the run.
-    index: usize,
-    test: Test,
-    is_started: bool,
-    /// The latest search that has run out of time. It is reported only if the run ends before the test has had another turn.
-    postponed: Option<Box<TestRun>>,
-}
-
 /// Runs a plan whose tests are numbered from `first`. The build starts after `patience` at the latest. Returns whether the run goes on.
 pub(crate) fn run(
     plan: &Plan<'_>,
@@ -60,14 +46,13 @@ pub(crate) fn run(
     (mut build, patience): (impl OptimisedBuild, Duration),
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<ControlFlow<()>, Error> {
-    let entry = |(index, test)| Entry { index, test, is_started: false, postponed: None };
-    let mut entries: Vec<Entry> = (first..).zip(plan.tests.iter().cloned()).map(entry).collect();
+    let mut restarts = Restarts::new(plan, first)?;
     let (state, began) = (&Provisional::default(), Instant::now());
     let mut last_result = began;
     for time_factor in [None, Some(TIME_FACTOR)] {
         let overrides = Overrides { time_factor, ..plan.overrides.clone() };
         let provisional = Plan { overrides, provisional: Some(state), ..plan.with(plan.tests) };
-        let flow = round(&provisional, &mut entries, |event| {
+        let flow = restarts.round(&provisional, |event| {
             if matches!(event, RunEvent::Ended(..)) {
                 last_result = Instant::now();
             }
@@ -83,77 +68,13 @@ pub(crate) fn run(
             }
             Ok(())
         })?;
-        if flow.is_break() {
+        if flow.is_break() || restarts.entries.is_empty() {
             drop(build);
-            return report_postponed(plan, entries, tell).map(ControlFlow::Break);
-        }
-        if entries.is_empty() {
-            return Ok(flow);
+            return restarts.end(plan, tell).map(|()| flow);
         }
     }
-    tell(RunEvent::Rebuilding)?;
-    let (started, rebuilt) = (Instant::now(), build.finish());
-    tell(RunEvent::Rebuilt(started.elapsed()))?;
-    let rebuilt = match rebuilt {
-        Ok(rebuilt) => rebuilt,
-        Err(error) => return report_postponed(plan, entries, tell).and(Err(error)),
-    };
-    for Entry { test, .. } in &mut entries {
-        test.renew(&rebuilt);
-    }
-    let flow = round(plan, &mut entries, &mut tell)?;
-    report_postponed(plan, entries, tell).map(|()| flow)
-}
-
-/// Runs the tests of the `entries` with the settings of a `plan`, and removes the entries that get a result. Returns whether the run goes on.
-fn round(
-    plan: &Plan<'_>,
-    entries: &mut Vec<Entry>,
-    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
-) -> Result<ControlFlow<()>, Error> {
-    let tests: Vec<Test> = entries.iter().map(|entry| entry.test.clone()).collect();
-    let (mut ended, mut has_failed) = (Vec::new(), false);
-    super::run(&plan.with(&tests), |event| {
-        let event = match event {
-            RunEvent::Started(at) if std::mem::replace(&mut entries[at].is_started, true) => RunEvent::Quiet,
-            RunEvent::Ended(at, run) if run.story.is_postponed => {
-                // A test that was killed because the optimised build is ready has no result to keep.
-                if run.story.finished.is_some() {
-                    entries[at].postponed = Some(run);
-                }
-                RunEvent::Postponed(at)
-            }
-            RunEvent::Ended(at, run) => {
-                has_failed |= !run.status().is_success();
-                ended.push(entries[at].index);
-                RunEvent::Ended(at, run)
-            }
-            event => event,
-        };
-        tell(event.renumbered(|at| entries[at].index))
-    })?;
-    entries.retain(|entry| !ended.contains(&entry.index));
-    let stops = plan.interrupt.wish() != Wish::GoOn || has_failed && plan.on_failure == OnFailure::Stop;
-    Ok(if stops { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
-}
-
-/// Reports what the postponed tests have covered, when the run ends early.
-///
-/// An error such as a missing expected failure may only be due to the slow build, so such a test counts as not run.
-fn report_postponed(
-    plan: &Plan<'_>,
-    entries: Vec<Entry>,
-    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
-) -> Result<(), Error> {
-    for Entry { index, postponed, .. } in entries {
-        let Some(mut run) = postponed.filter(|run| !matches!(run.status(), Status::Error(_))) else { continue };
-        if plan.interrupt.wish() != Wish::GoOn {
-            run.leave = Leave::Stopped;
-        }
-        run.story.notes.push("this search was not optimised, because the run has ended before that build".to_owned());
-        tell(RunEvent::Ended(index, run))?;
-    }
-    Ok(())
+    let flow = restarts.rebuild(|| build.finish(), &mut tell).and_then(|_| restarts.round(plan, &mut tell));
+    restarts.end(plan, tell).and(flow)
 }
 
 #[cfg(test)]
@@ -161,7 +82,9 @@ fn report_postponed(
 mod tests {
     use super::*;
     use crate::run::{
+        OnFailure,
         interrupt::Interrupt,
+        outcome::Status,
         tests::{FINISHED, STARTED, agreeing, script},
     };
     use delay_formats::protocol::Command;

@@ -8,16 +8,16 @@ use crate::{
     execution::{Execution, Outcome},
     risk::{Risk, Search},
     search::find_execution,
+    shares::Work,
     strategies::Sampler,
 };
 use delay_formats::shrink::remove_unneeded;
-use delay_sim::wire::{Branch, Deviation, Explorer, Fact, LATENESS, Pace, Schedule, Switch, delay};
+use delay_sim::wire::{Branch, Deviation, End, Explorer, Fact, LATENESS, Pace, Schedule, Switch, delay};
 use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
 /// The most schedules in one search for a simpler schedule with the same failure.
 const SEARCH_SCHEDULES_MAX: u64 = 500;
-/// Such searches may take one part in this many of the time that the test has left, and at least [`SEARCH_TIME_MIN`].
-const SEARCH_TIME_DIVISOR: u32 = 4;
+/// Such searches get at least this much time.
 const SEARCH_TIME_MIN: Duration = Duration::from_secs(2);
 
 /// How long after the end of the budget deviations are still removed. After that, the schedule is reported as it is.
@@ -48,6 +48,8 @@ pub struct Finding {
     pub origin: String,
     /// The harsher conditions that the failure needs.
     pub risks: BTreeSet<Risk>,
+    /// A pin of the user has led to the failure.
+    pub is_pinned: bool,
     /// `--accept-risks` has accepted it, so the search for its kind has gone on.
     pub(crate) is_accepted: bool,
 }
@@ -55,7 +57,19 @@ pub struct Finding {
 impl Finding {
     /// A finding that needs no risk.
     pub fn new(schedule: Schedule, execution: Rc<Execution>, origin: &str) -> Self {
-        Self { schedule, execution, origin: origin.to_owned(), risks: BTreeSet::new(), is_accepted: false }
+        Self {
+            schedule,
+            execution,
+            origin: origin.to_owned(),
+            risks: BTreeSet::new(),
+            is_pinned: false,
+            is_accepted: false,
+        }
+    }
+
+    /// The failure of a pin's schedule.
+    pub fn of_pin(schedule: Schedule, execution: Rc<Execution>) -> Self {
+        Self { is_pinned: true, ..Self::new(schedule, execution, "found by a pin") }
     }
 
     /// The risk that the finding is named after. It is the one whose loss takes the least from the search.
@@ -95,12 +109,12 @@ pub fn confirm(
     failure: &Execution,
     origin: &str,
 ) -> io::Result<Result<Finding, Unconfirmed>> {
-    let (now, time_left) = (driver.runner.elapsed(), driver.time_left());
+    let now = driver.runner.elapsed();
     let mut minimiser = Minimiser {
+        search_deadline: now.saturating_add(driver.time_for(Work::Minimising).max(SEARCH_TIME_MIN)),
+        deadline: now.saturating_add(driver.time_left()).saturating_add(OVERTIME),
         driver: &mut *driver,
         failure,
-        search_deadline: now.saturating_add((time_left / SEARCH_TIME_DIVISOR).max(SEARCH_TIME_MIN)),
-        deadline: now.saturating_add(time_left).saturating_add(OVERTIME),
     };
     let schedule = match &schedule.settings.incident {
         Some(_) => minimiser.reduce_incident(schedule)?,
@@ -182,7 +196,7 @@ impl Minimiser<'_> {
         let (schedule, failure) = (self.remove_deviations(schedule)?, self.failure);
         let explorer_cost = if schedule.settings.explorer == Explorer::Rr { 0 } else { OTHER_EXPLORER_COST };
         let cost = schedule.deviations.len() as u32 + explorer_cost;
-        let Some(time) = self.search_time_left().filter(|_| cost > 1 && !failure.has(Fact::Cut)) else {
+        let Some(time) = self.search_time_left().filter(|_| cost > 1 && failure.end != End::Cut) else {
             return Ok(schedule);
         };
         let budget = Budget { explorer: Some(Explorer::Rr), max_delays: Some(cost - 1), ..self.driver.budget };

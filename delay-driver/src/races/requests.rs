@@ -323,15 +323,13 @@ impl Racer<'_> {
 
     /// Gives `work` time of its own, unless the user has set a limit.
     fn with_own_time<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
-        let (before, began) = (self.driver.budget.extra, self.driver.runner.elapsed());
         if !self.driver.budget.is_open_ended() {
             return work(self);
         }
         self.driver.runner.renew_deadline();
-        self.driver.budget.extra += SCENARIO_TIME;
+        let own = self.driver.begin_own_time(SCENARIO_TIME);
         let result = work(self);
-        self.driver.budget.extra = before + self.driver.runner.elapsed().saturating_sub(began);
-        self.driver.runner.renew_deadline();
+        self.driver.end_own_time(own);
         result
     }
 

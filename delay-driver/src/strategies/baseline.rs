@@ -5,7 +5,7 @@
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Fact, Relevance, Schedule};
+use delay_sim::wire::{End, Relevance, Schedule};
 use std::cmp::Reverse;
 
 #[derive(Default, Debug)]
@@ -37,7 +37,7 @@ impl Strategy for Baseline {
 
     fn learn(&mut self, shared: &mut Shared, _: &Schedule, execution: &Execution) {
         // An execution counts for the baseline only if it has run to its end.
-        if let Some(place) = self.running.take().filter(|_| execution.has(Fact::TimedOut)) {
+        if let Some(place) = self.running.take().filter(|_| execution.end == End::TimedOut) {
             shared.coverage.tried.remove(&place);
             self.failed.push(place);
         }

@@ -2,13 +2,14 @@
 
 use crate::{
     allowance::{self, Allowance},
-    budget::{Budget, SIDE_SEARCH_SHARE},
+    budget::Budget,
     execution::{Execution, Outcome},
     seen::Seen,
+    shares::SIDE_SEARCH_SHARE,
 };
 use delay_sim::wire::{
-    Candidate, Deviation, Explorer, Fact, Fault, REQUEST, Relevance, Schedule, Settings, Switch, WITHIN_CALL, delay,
-    mix,
+    Candidate, Deviation, End, Explorer, Fact, Fault, REQUEST, Relevance, Schedule, Settings, Switch, WITHIN_CALL,
+    delay, mix,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -260,7 +261,7 @@ impl Shared {
             }
         }
         if self.coverage.schedules == 1 {
-            self.coverage.lacks_default = execution.has(Fact::TimedOut);
+            self.coverage.lacks_default = execution.end == End::TimedOut;
             if self.adapts_allowance {
                 self.allowance = Allowance::new(execution, &self.settings, self.has_default_budget);
             }

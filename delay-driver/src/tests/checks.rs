@@ -63,8 +63,7 @@ fn the_checks_of_memory_count_only_if_executions_have_reported_accesses() {
         let mut survey = Survey::begin(&mut driver, requested, [].into()).unwrap();
         explore(&mut driver, &mut survey).unwrap();
         survey.memory_obstacle = obstacle.map(str::to_owned);
-        let Driver { budget, conditions, set_aside, faults, .. } = &driver;
-        let statement = Statement::new(&survey, budget, conditions, set_aside, faults, |_| Ok(String::new())).unwrap();
+        let statement = Statement::new(&survey, &driver, None);
         assert!(statement.doubts[0].contains(cause), "{statement:?}");
     }
 }

@@ -10,8 +10,8 @@ use crate::{
     survey::{Stop, Survey},
 };
 use delay_sim::wire::{
-    Branch, Candidate, Deviation, Draw, Effect, Evaluation, Fact, Label, Limits, Relevance, Scale, Schedule, Settings,
-    Switch, Taken, Totals, delay,
+    Branch, Candidate, Deviation, Draw, Effect, End, Evaluation, Fact, Label, Limits, Relevance, Scale, Schedule,
+    Settings, Switch, Taken, Totals, delay,
 };
 use std::{collections::BTreeSet, io, ops::Range, time::Duration};
 
@@ -134,7 +134,6 @@ impl Runner for Fake {
         facts.extend(is_converted.then_some(Fact::IsConverted));
         facts.extend((has_lateness && after > 0).then_some(Fact::IsLate));
         let cost = self.cost + self.narration_cost * u32::from(limits.is_narrated);
-        facts.extend((cost > Duration::from_millis(limits.milliseconds.into())).then_some(Fact::TimedOut));
         let branches = limits.is_proving.then(|| (Fact::Branches, offers.clone().map(branch).collect()));
         let conditions =
             (Fact::Conditions, (self.evaluates)(&schedule).iter().map(|it| it.to_string() + "\t").collect());
@@ -143,6 +142,7 @@ impl Runner for Fake {
         let scale = (requested.draw == Some(Draw::Measure)).then(|| (Fact::Scale, scale.to_string()));
         let digest = if self.is_deterministic { 0 } else { self.log.len() as u64 };
         let execution = Execution {
+            end: if cost > Duration::from_millis(limits.milliseconds.into()) { End::TimedOut } else { End::Exit },
             status: if (self.fails)(&schedule, self.log.len()) { FAILED } else { 0 },
             facts: facts
                 .into_iter()
@@ -187,11 +187,5 @@ pub(super) fn survey(driver: &mut Driver<Fake>, denied: &[Risk]) -> Result<Surve
 pub(super) fn statement(fake: Fake, budget: Budget) -> (Statement, Fake) {
     let mut driver = Driver::new(fake, budget);
     let survey = survey(&mut driver, &[]).unwrap();
-    (
-        Statement::new(&survey, &driver.budget, &driver.conditions, &driver.set_aside, &driver.faults, |_| {
-            Ok("a panic".to_owned())
-        })
-        .unwrap(),
-        driver.runner,
-    )
+    (Statement::new(&survey, &driver, survey.always_failing().map(|_| "a panic")), driver.runner)
 }

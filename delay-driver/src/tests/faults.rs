@@ -69,13 +69,7 @@ fn search(budget: Budget) -> (String, Vec<(u32, u32)>) {
     let mut driver = Driver::new(Loop::default(), budget);
     let mut survey = Survey::begin(&mut driver, settings(), BTreeSet::new()).unwrap();
     explore(&mut driver, &mut survey).unwrap();
-    (
-        Statement::new(&survey, &budget, &driver.conditions, &driver.set_aside, &driver.faults, |_| Ok(String::new()))
-            .unwrap()
-            .summary()
-            .to_string(),
-        driver.runner.crashes,
-    )
+    (Statement::new(&survey, &driver, None).summary().to_string(), driver.runner.crashes)
 }
 
 #[test]

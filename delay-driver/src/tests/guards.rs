@@ -6,7 +6,7 @@ use crate::{
     driver::{Driver, Runner},
     execution::Execution,
 };
-use delay_sim::wire::{Fact, Limits, Schedule, Suspect, delay};
+use delay_sim::wire::{End, Fact, Limits, Schedule, Suspect, delay};
 use std::{io, time::Duration};
 
 /// A test that takes five seconds, and fails whenever its guard expires: in a probe, or because a task is late.
@@ -19,7 +19,7 @@ impl Runner for SlowGuardedTest {
             execution.facts.insert(Fact::Suspects, Suspect { scope: 7, nanoseconds: 0 }.to_string());
             execution.status = FAILED;
         } else if limits.milliseconds < 5_000 {
-            execution.facts.insert(Fact::TimedOut, String::new());
+            execution.end = End::TimedOut;
         } else if limits.probe == 7 {
             execution.status = FAILED;
         }

@@ -19,7 +19,7 @@ use crate::{
     },
     scheduler::Wait,
     turns::Sim,
-    wire::Fact,
+    wire::{End, Fact},
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
 use std::ptr;
@@ -44,7 +44,7 @@ impl Sim {
     unsafe fn start_child(&mut self, id: *const i32, call: impl FnOnce() -> i32) -> i32 {
         self.before_child_use();
         if self.scheduler.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
-            self.end(Fact::WantsRealPorts, "");
+            self.end(End::WantsRealPorts, "");
         }
         let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());
         adopt_orphans();

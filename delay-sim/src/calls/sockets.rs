@@ -12,7 +12,7 @@ use crate::{
         descriptor::{self, at_once, is_blocking, is_ready},
     },
     turns::{Sim, incident::Faults},
-    wire::{Disruption, Fact, Fault, Site},
+    wire::{Disruption, End, Fact, Fault, Site},
 };
 use libc::{c_void, sockaddr};
 use std::{
@@ -48,7 +48,7 @@ impl Descriptor<'_> {
             && address::read(to).is_some()
             && descriptor::status(fd).st_mode & libc::S_IFMT == libc::S_IFSOCK
         {
-            self.sim.end(Fact::Unsupported, "it has an IP socket that does not come from libc's `socket`");
+            self.sim.end(End::Unsupported, "it has an IP socket that does not come from libc's `socket`");
         }
         socket
     }

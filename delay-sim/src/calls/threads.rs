@@ -16,7 +16,7 @@ use crate::{
         Sim,
         memory::{announce_checks, thread_key},
     },
-    wire::{Fact, Kind, Site},
+    wire::{End, Kind, Site},
 };
 use libc::{c_void, pthread_t, timespec};
 use std::{ptr, sync::LazyLock};
@@ -89,7 +89,7 @@ wrap! {
         };
         let thread = sim.scheduler.add_thread(frames::site());
         if thread == BODY {
-            if !sim.memory.begin_test(sim.scheduler) { sim.end(Fact::Unsupported, NO_HOOKS_IN_STD); }
+            if !sim.memory.begin_test(sim.scheduler) { sim.end(End::Unsupported, NO_HOOKS_IN_STD); }
             announce_checks(sim.memory);
         }
         sim.memory.release(thread_key(gate));

@@ -75,8 +75,8 @@ macro_rules! guarded {
 /// Ends the execution if the guard of the user's files has refused a call.
 #[inline]
 pub(super) fn end_if_refused(sim: &mut Sim) {
-    if let Some((fact, text)) = guard::refusal() {
-        sim.end(*fact, text);
+    if let Some((end, text)) = guard::refusal() {
+        sim.end(*end, text);
     }
 }
 

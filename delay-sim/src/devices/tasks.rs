@@ -4,7 +4,7 @@ use super::workers::Workers;
 use crate::{
     history::BODY,
     scheduler::{Poll, Process, Scheduler},
-    wire::{Fact, Rule, Site, Switch},
+    wire::{End, Fact, Rule, Site, Switch},
 };
 use std::collections::BTreeMap;
 
@@ -187,7 +187,7 @@ impl Tasks {
     }
 
     pub(crate) fn judge_panics(&self, scheduler: &mut Scheduler) {
-        let is_stuck = scheduler.facts.has(Fact::Deadlock);
+        let is_stuck = scheduler.facts.end == End::Deadlock;
         let most = if scheduler.has(Switch::AllTaskPanics) { usize::MAX } else { 1 };
         let panics = self.unjoined_panics.values().filter(|(_, counts)| *counts || is_stuck);
         let callers: Vec<String> = panics.take(most).map(|(caller, _)| caller.to_string()).collect();

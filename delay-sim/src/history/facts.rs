@@ -1,10 +1,12 @@
 //! The facts that an execution has learned about itself, each with its text.
 
-use crate::wire::Fact;
+use crate::wire::{End, Fact};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Facts {
+    /// Set just before the execution answers.
+    pub(crate) end: End,
     texts: BTreeMap<Fact, String>,
     /// One bit for each key of `texts`, because hooks ask for facts all the time.
     known: u128,

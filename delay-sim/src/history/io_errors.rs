@@ -8,7 +8,7 @@
 //! Only the first panic after an error is judged, since later ones may follow from it. A hang without a panic is always a finding.
 
 use super::{BODY, Who, facts::Facts, table::Table};
-use crate::wire::Fact;
+use crate::wire::{End, Fact};
 use std::collections::BTreeMap;
 
 /// Stacks hold the calls in the user's code, outermost first. A *depth* is the length of a common beginning of two stacks.
@@ -99,7 +99,7 @@ impl IoErrors {
 
     /// The execution is over. If the test has failed without a panic, it has returned an error or ended its process.
     pub(crate) fn judge_at_end(&mut self, facts: &mut Facts) {
-        if !facts.has(Fact::Deadlock) && !facts.has(Fact::Cut) {
+        if !matches!(facts.end, End::Deadlock | End::Cut) {
             self.judge((BODY, 0), facts, |caller| caller.base.unwrap_or(0));
         }
     }

@@ -7,7 +7,7 @@ use crate::{
     scheduler::{Wait, budgets::OutageLimits},
     server::start,
     turns::{Sim, crashes::Node, incident::Faults},
-    wire::{Act, Control, Fact, Fault, Kind, Rule, parse_fault},
+    wire::{Act, Control, End, Fact, Fault, Kind, Rule, parse_fault},
 };
 
 #[unsafe(no_mangle)]
@@ -55,7 +55,7 @@ impl Sim {
             }
             (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
-            (Control::Undecided, _) => self.end(Fact::Unsupported, text),
+            (Control::Undecided, _) => self.end(End::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
             (Control::AddNode, _) => return add_node(self, text),
             (Control::RunsClosuresOnNodes, _) => return self.scheduler.follows(Rule::WholeNodes),

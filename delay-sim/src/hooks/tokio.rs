@@ -5,7 +5,7 @@ use crate::{
     machine::frames,
     scheduler::{Poll, Wait},
     turns::Sim,
-    wire::{Fact, Kind, Limits, MILLISECOND, Rule, Switch, hook},
+    wire::{End, Fact, Kind, Limits, MILLISECOND, Rule, Switch, hook},
 };
 use std::{env, mem};
 
@@ -114,7 +114,8 @@ impl MultiThreadRuntime<'_> {
 impl Sim {
     fn hear_task(&mut self, hook: hook::Task) -> bool {
         if let Some(caller) = self.devices.tasks.overdue_panic(self.scheduler) {
-            self.end(Fact::UnjoinedPanic, &caller.to_string());
+            self.scheduler.facts.learn(Fact::UnjoinedPanic, &caller.to_string());
+            self.end(End::Exit, "");
         }
         let Self { scheduler, devices, .. } = self;
         match hook {
@@ -214,7 +215,10 @@ impl Sim {
                     self.body_returns();
                 }
             }
-            hook::Runtime::WillPause if scheduler.facts.has(Fact::IsConverted) => self.end(Fact::PausesTime, ""),
+            hook::Runtime::WillPause if scheduler.facts.has(Fact::IsConverted) => {
+                scheduler.facts.learn(Fact::PausesTime, "");
+                self.end(End::Exit, "")
+            }
             hook::Runtime::WillPause | hook::Runtime::IsPaused => scheduler.facts.learn(Fact::PausesTime, ""),
         }
         true

@@ -40,7 +40,7 @@ const FREES_OF_LIBTEST_MIN: u32 = 10;
 const STALE_READ: &str = "reads a stale value";
 
 /// The program has used or freed memory that was already free. The execution has to end.
-pub(crate) struct UseAfterFree;
+pub(crate) struct UseAfterFree(pub(crate) Culprit);
 
 /// The previous operation, if it can be the first half of an idiom. See `before_compare_exchange` and `compiler_fence`.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -348,11 +348,10 @@ impl Memory {
 
     #[cold]
     fn use_after_free(&mut self, scheduler: &mut Scheduler, address: usize, text: &str) -> UseAfterFree {
-        scheduler.facts.set(Fact::UsesFreedMemory, Culprit { address, ..Culprit::default() }.to_string());
         self.evidence.show_culprit(scheduler, None);
         let (site, stack) = self.evidence.locate();
         note_fatal(scheduler, site, stack, text);
-        UseAfterFree
+        UseAfterFree(Culprit { address, ..Culprit::default() })
     }
 }
 

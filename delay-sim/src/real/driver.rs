@@ -5,7 +5,7 @@ use crate::{
     machine::samples,
     report,
     scheduler::Scheduler,
-    wire::{Fact, Reply},
+    wire::{End, Fact, Reply},
 };
 use std::{
     fs::File,
@@ -13,8 +13,6 @@ use std::{
     os::fd::AsFd as _,
     sync::OnceLock,
 };
-
-const EARLY_ENDS: [Fact; 5] = [Fact::Deadlock, Fact::Cut, Fact::Unsupported, Fact::WantsCopy, Fact::EndangersFiles];
 
 static REPLIES: OnceLock<File> = OnceLock::new();
 
@@ -31,21 +29,27 @@ pub(super) fn has_driver() -> bool {
 
 /// Sends one fact at once, because the execution may not live to answer.
 pub(crate) fn tell(fact: Fact, text: &str) {
-    // If the search is gone, nobody needs it.
-    let _ =
-        REPLIES.get().map(|mut file| file.write_all(format!("\n{}\n", Reply::Fact(fact, text.to_owned())).as_bytes()));
+    send(&Reply::Fact(fact, text.to_owned()));
 }
 
-/// Answers the request. Under a debugger, stops there if the execution has ended early.
+/// Says why the execution is about to end. Under a debugger, stops the program there.
+pub(crate) fn tell_end(end: End, text: &str) {
+    send(&Reply::End(end, text.to_owned()));
+    if !has_driver() && end != End::Exit {
+        eprintln!("the schedule ends here: {end} {text}");
+        // SAFETY: it has no preconditions.
+        unsafe { libc::raise(libc::SIGTRAP) };
+    }
+}
+
+/// Sends one line, unless the search is gone.
+pub(crate) fn send(reply: &Reply) {
+    let _ = REPLIES.get().map(|mut file| file.write_all(format!("\n{reply}\n").as_bytes()));
+}
+
+/// Answers the request.
 pub(crate) fn reply(scheduler: &mut Scheduler, devices: &mut Devices) {
-    let Some(file) = REPLIES.get() else {
-        if let Some((fact, text)) = scheduler.facts.iter().find(|(fact, _)| EARLY_ENDS.contains(fact)) {
-            eprintln!("the schedule ends here: {fact} {text}");
-            // SAFETY: it has no preconditions.
-            unsafe { libc::raise(libc::SIGTRAP) };
-        }
-        return;
-    };
+    let Some(file) = REPLIES.get() else { return };
     if scheduler.limits.is_profiled {
         scheduler.facts.learn(Fact::Samples, &samples::all().to_string());
     }

@@ -13,7 +13,7 @@ use crate::{
         log::{ENTRIES_MAX, Entry},
     },
     scheduler::Scheduler,
-    wire::{Event, Fact, Kind, Reply, ServerExchange, Totals, mix},
+    wire::{End, Event, Fact, Kind, Reply, ServerExchange, Totals, mix},
 };
 use offers::Offers;
 
@@ -99,7 +99,7 @@ fn learn_from_log(Scheduler { history: History { log, .. }, facts, .. }: &mut Sc
 
 /// The stacks and the events of a narrated execution. Each process that has not ended gets a last event, which says where it waits.
 fn events(scheduler: &mut Scheduler, devices: &Devices) -> Vec<Reply> {
-    if scheduler.facts.has(Fact::Cut) {
+    if scheduler.facts.end == End::Cut {
         scheduler.history.log.drop_repetitions();
     }
     if handlers::needs_names(scheduler) {

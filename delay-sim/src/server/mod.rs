@@ -20,7 +20,7 @@ use crate::{
     real::{driver, guard},
     scheduler::Scheduler,
     turns::Sim,
-    wire::{FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
+    wire::{End, FUNCTIONS_EXTENSION, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
 };
 use libc::c_char;
 use runner::Server;
@@ -142,7 +142,10 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     libc::setrlimit(libc::RLIMIT_CORE, &mem::zeroed());
     // This is the simulator's own std. It panics when it runs out of threads or descriptors, which is not the test's fault.
     std::panic::set_hook(Box::new(|panic| {
-        driver::tell(Fact::Unsupported, &format!("the simulator has failed: {}", panic.to_string().replace('\n', " ")));
+        driver::tell_end(
+            End::Unsupported,
+            &format!("the simulator has failed: {}", panic.to_string().replace('\n', " ")),
+        );
     }));
     // std does this before `main`. A runner that has changed its signals is not used again.
     libc::signal(libc::SIGPIPE, libc::SIG_IGN);

@@ -3,7 +3,7 @@
 use crate::{
     machine::{gates, real_time},
     real::driver,
-    wire::{Fact, Limits},
+    wire::{End, Limits},
 };
 use libc::c_long;
 use std::{
@@ -130,16 +130,16 @@ pub(super) fn runner(runner: i32, board: &Board, is_start: bool) -> i32 {
         }
         let now = real_time::processor_time(runner as u32);
         (looks, before) = (if now.is_some() && now == before { looks + 1 } else { 0 }, now);
-        let (fact, text) = match (looks >= LOOKS).then(|| blocking_call(runner)).flatten() {
+        let (end, text) = match (looks >= LOOKS).then(|| blocking_call(runner)).flatten() {
             _ if execution == Board::IDLE => continue,
             Some(call) => {
-                (Fact::Unsupported, format!("it waits in the system call `{call}`, which is not simulated there"))
+                (End::Unsupported, format!("it waits in the system call `{call}`, which is not simulated there"))
             }
             None if resident(runner).is_some_and(|bytes| bytes > board.memory.load(SeqCst)) => {
-                (Fact::OutOfMemory, String::new())
+                (End::OutOfMemory, String::new())
             }
             None if started.elapsed().as_millis() > board.milliseconds.load(SeqCst).into() => {
-                (Fact::TimedOut, String::new())
+                (End::TimedOut, String::new())
             }
             None => continue,
         };
@@ -149,7 +149,7 @@ pub(super) fn runner(runner: i32, board: &Board, is_start: bool) -> i32 {
                 libc::kill(runner, libc::SIGKILL);
                 libc::waitpid(runner, &raw mut status, 0);
             }
-            driver::tell(fact, &text);
+            driver::tell_end(end, &text);
             break;
         }
     }

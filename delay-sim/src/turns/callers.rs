@@ -5,7 +5,7 @@ use crate::{
     devices::race::Stage,
     scenario::Tempo,
     scheduler::Wait,
-    wire::{Fact, MILLISECOND},
+    wire::{End, MILLISECOND},
 };
 
 /// A call that has not returned after this much virtual time is taken to wait for another caller.
@@ -50,7 +50,7 @@ impl Caller<'_> {
         self.sim.pause(Wait::Idle, None);
         self.sim.devices.race.stop_racing(self.sim.scheduler);
         if self.sim.devices.race.has_open_call(None) {
-            self.sim.end(Fact::Raced, "");
+            self.sim.end(End::Exit, "");
         }
         if matches!(scenario.serial, Some((_, Tempo::Instant))) {
             let deadline = self.sim.scheduler.clock.after(CATCHING_UP);
@@ -80,7 +80,7 @@ impl Sim {
     /// Ends the execution if the test keeps polling after a race of its requests.
     pub(crate) fn end_after_later_reads(&mut self) {
         if self.devices.race.has_enough_later_reads() {
-            self.end(Fact::Raced, "");
+            self.end(End::Exit, "");
         }
     }
 }

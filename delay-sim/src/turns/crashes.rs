@@ -9,7 +9,7 @@ use crate::{
     machine::frames,
     real::files::crash::Cause,
     scheduler::Wait,
-    wire::{Fact, Kind, Rule, Site},
+    wire::{End, Kind, Rule, Site},
 };
 use std::io;
 
@@ -83,7 +83,7 @@ impl Node<'_> {
 
     fn check_obstacles(&mut self) {
         if let Some(why) = self.sim.files.take_obstacle(self.host) {
-            self.sim.end(Fact::Unsupported, &why);
+            self.sim.end(End::Unsupported, &why);
         }
     }
 
@@ -142,7 +142,7 @@ impl Sim {
 
     fn or_end<T>(&mut self, result: io::Result<T>) -> T {
         let why = |error| format!("unsynced changes of files cannot be undone: {error}");
-        result.unwrap_or_else(|error| self.end(Fact::Unsupported, &why(error)))
+        result.unwrap_or_else(|error| self.end(End::Unsupported, &why(error)))
     }
 
     pub(super) fn after_restoring(&mut self, result: io::Result<()>) {

@@ -4,7 +4,7 @@ use super::Sim;
 use crate::{
     machine::gates::Gate,
     memory::{Memory, UseAfterFree},
-    wire::Fact,
+    wire::End,
 };
 use std::{
     ptr,
@@ -41,5 +41,5 @@ pub(crate) fn thread_key(gate: &Gate) -> usize {
 /// Ends the execution if a check has found a use of freed memory.
 #[inline]
 pub(crate) fn end_if_freed<T>(sim: &mut Sim, checked: Result<T, UseAfterFree>) -> T {
-    checked.unwrap_or_else(|UseAfterFree| sim.end(Fact::UsesFreedMemory, ""))
+    checked.unwrap_or_else(|UseAfterFree(culprit)| sim.end(End::FreedMemory, &culprit.to_string()))
 }

@@ -38,7 +38,7 @@ use crate::{
         outside::{Outside, children},
     },
     scheduler::{Scheduler, ShortTurn},
-    wire::Fact,
+    wire::{End, Fact},
 };
 use incident::Faults;
 use std::{
@@ -192,7 +192,7 @@ impl Sim {
                 && !self.outside.await_outside(self.scheduler, self.devices)
                 && !self.scheduler.idle()
             {
-                self.end(Fact::Deadlock, "");
+                self.end(End::Deadlock, "");
             }
         }
     }
@@ -216,12 +216,12 @@ impl Sim {
 
     /// Ends the execution at something that is not simulated.
     pub(crate) fn refuse(&mut self, call: &str) -> ! {
-        self.end(Fact::Unsupported, &format!("it calls {call}, which is not simulated"))
+        self.end(End::Unsupported, &format!("it calls {call}, which is not simulated"))
     }
 
-    /// Ends the execution with a last `fact`.
-    pub(crate) fn end(&mut self, fact: Fact, text: &str) -> ! {
-        self.outside.end(self.scheduler, self.devices, fact, text)
+    /// Ends the execution. [`End`] says what the `text` of each end is.
+    pub(crate) fn end(&mut self, end: End, text: &str) -> ! {
+        self.outside.end(self.scheduler, self.devices, end, text)
     }
 }
 

@@ -5,7 +5,7 @@ use crate::{
     history::races::{Touch, Use},
     machine::frames::{self, Call},
     real::driver,
-    wire::{Code, FILES, Fact, Kind, SOCKETS, Site},
+    wire::{Code, End, FILES, Fact, Kind, SOCKETS, Site},
 };
 
 impl Sim {
@@ -65,7 +65,7 @@ impl Sim {
     /// the runtime's own, and the search is not told of it.
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) {
         if self.scheduler.is_out_of_steps() {
-            self.end(Fact::Cut, "");
+            self.end(End::Cut, "");
         }
         if site.is_some_and(|site| site.caller != 0) && self.devices.yields.spins_without_budget(self.scheduler) {
             self.end_within_other_executor();
@@ -125,7 +125,7 @@ impl Sim {
     /// Another executor within a task waits for a wake-up that tokio defers until that task yields, which it never does.
     pub(super) fn end_within_other_executor(&mut self) -> ! {
         self.scheduler.facts.learn(Fact::DoesNotWait, "");
-        self.end(Fact::Deadlock, "")
+        self.end(End::Deadlock, "")
     }
 }
 

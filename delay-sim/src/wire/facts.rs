@@ -104,12 +104,9 @@ named! {
         SkipsSetUp = "skips-set-up",
         /// It has more events than are kept.
         IsTooLong = "is-too-long",
-        Deadlock = "deadlock",
-        /// It has reached its most steps.
-        Cut = "cut",
         /// See [`IDLE_STEPS`](super::IDLE_STEPS).
         Idles = "idles",
-        /// It went on beyond them, with a clock that leaps.
+        /// The execution went on beyond its limit on steps, with a clock that leaps.
         HasLeapt = "has-leapt",
         /// Nothing has woken the body for long, and no timer did then.
         IsStuck = "is-stuck",
@@ -119,8 +116,6 @@ named! {
         Overflow = "overflow",
         /// With the [`Culprit`](super::Culprit) of its first data race.
         DataRace = "data-race",
-        /// It has ended at a use of freed memory, or at a second free. With the [`Culprit`](super::Culprit).
-        UsesFreedMemory = "uses-freed-memory",
         /// With the number of plain accesses that the checks of memory have seen, if there were any.
         CheckedAccesses = "checked-accesses",
         /// An atomic load has returned an older value than the newest one.
@@ -129,23 +124,12 @@ named! {
         HasWeakAtomics = "has-weak-atomics",
         /// The program does not get its memory from `malloc`, so all checks of memory are off.
         HasOtherAllocator = "has-other-allocator",
-        /// It has had its real time.
-        TimedOut = "timed-out",
-        /// It has passed its limit on memory.
-        OutOfMemory = "out-of-memory",
         /// With an [`Evaluation`] and a tab for each `sometimes!` line that it has evaluated.
         Conditions = "conditions",
         /// The execution has changed a file that other executions can see, or has bound a Unix socket. So two cannot run at once.
         SharesFiles = "shares-files",
-        /// The execution has ended before a change to a path of the workspace that has no private copy. The text is that path, from
-        /// [`encode_path`](crate::places::encode_path).
-        WantsCopy = "wants-copy",
-        /// The execution has ended because going on would endanger the user's files. The text is the reason for the result.
-        EndangersFiles = "endangers-files",
         /// The execution has changed a file outside `TMPDIR` and the workspace, and later executions see that change.
         LeavesFiles = "leaves-files",
-        /// The execution has ended before a call that needs real files and not the stand-ins of a rehearsal, such as the start of a child.
-        WantsRealFiles = "wants-real-files",
         /// The execution has created a stand-in for a new file outside the workspace. [`places`](crate::places) explains rehearsals.
         RehearsesCreation = "rehearses-creation",
         /// The execution has appended to a stand-in for one of the user's files. The text is the path of that file.
@@ -155,12 +139,8 @@ named! {
         KeepsStart = "keeps-start",
         /// The execution did not begin at `main`, but is a fork of a process that has paused at `explore_from_here`.
         IsFromKeptStart = "is-from-kept-start",
-        /// The schedule failed in such a fork, and then passed when it ran from `main`. cargo-delay adds this fact.
-        FailsFromKeptStart = "fails-from-kept-start",
         /// With the caller of the panic, or the callers of all such panics with spaces between them.
         UnjoinedPanic = "unjoined-panic",
-        /// It ended at something that cannot be simulated, in words.
-        Unsupported = "unsupported",
         /// With the names of the environment variables that it has found set, each after a space.
         ReadsVariables = "reads-variables",
         /// With each [`Branch`] and a tab after it. An execution that has too many does not say this.
@@ -171,12 +151,6 @@ named! {
         Refused = "refused",
         /// With the ports and Unix sockets at which the test or its children have listened, each before a tab.
         Binds = "binds",
-        /// It has ended at its connection to this allowed address, which is not open yet.
-        WantsServer = "wants-server",
-        /// It has ended at the start of a child process, which may be meant to listen on a simulated free port.
-        WantsRealPorts = "wants-real-ports",
-        /// It has ended because a named server takes no connection. With the address and the error.
-        ServerIsDown = "server-is-down",
         /// It has had a real connection.
         UsesServer = "uses-server",
         /// A server has closed a connection that the test still used.

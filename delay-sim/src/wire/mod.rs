@@ -4,6 +4,7 @@
 
 mod code;
 mod control;
+mod end;
 mod facts;
 mod hash;
 pub mod hook;
@@ -19,6 +20,7 @@ mod timeline;
 
 pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, UNSAFE};
 pub use control::{Control, Script};
+pub use end::End;
 pub use facts::{AllowedFault, Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};

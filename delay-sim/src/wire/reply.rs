@@ -2,6 +2,7 @@
 
 use super::{
     code::{Addresses, Site},
+    end::End,
     facts::Fact,
     schedule::{Deviation, Label},
     timeline::Activity,
@@ -240,6 +241,8 @@ pub enum Reply {
     Callable(Callable),
     Call(Call),
     Fact(Fact, String),
+    /// An execution that does not say this has ended with [`End::Exit`].
+    End(End, String),
     Totals(Totals),
     /// The last line: the status from `waitpid`.
     Exit(i32),
@@ -257,6 +260,7 @@ impl fmt::Display for Reply {
             Self::Callable(callable) => write!(f, "callable {callable}"),
             Self::Call(call) => write!(f, "call {call}"),
             Self::Fact(fact, text) => write!(f, "{fact} {text}"),
+            Self::End(end, text) => write!(f, "end {end} {text}"),
             Self::Totals(totals) => write!(f, "totals {totals}"),
             Self::Exit(status) => write!(f, "exit {status}"),
         }
@@ -275,6 +279,9 @@ impl Reply {
             ("stack", rest) => Self::Stack(rest.parse().ok()?),
             ("callable", rest) => Self::Callable(rest.parse().ok()?),
             ("call", rest) => Self::Call(rest.parse().ok()?),
+            ("end", rest) => {
+                rest.split_once(' ').and_then(|(end, text)| Some(Self::End(end.parse().ok()?, text.into())))?
+            }
             ("totals", rest) => Self::Totals(rest.parse().ok()?),
             ("exit", rest) => Self::Exit(rest.parse().ok()?),
             (fact, rest) => Self::Fact(fact.parse().ok()?, rest.to_owned()),

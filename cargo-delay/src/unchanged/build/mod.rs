@@ -2,7 +2,6 @@
 
 mod dep_info;
 pub(super) mod fast;
-mod kind;
 mod libraries;
 pub(crate) mod lockfile;
 pub(super) mod memory;
@@ -13,12 +12,11 @@ pub(crate) mod rustc;
 mod simulator;
 
 use crate::{
-    build::{self, binary::TestBinary, instrument, workspace::Workspace, wrapped::Wrapped},
+    build::{self, binary::TestBinary, instrument, kind::BuildKind, workspace::Workspace, wrapped::Wrapped},
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
     suite::job::Optimised,
 };
-use kind::BuildKind;
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
 use simulator::Simulator;
@@ -64,7 +62,8 @@ pub(super) fn build(
         command
     };
     let simulator = Simulator { directory, config: &workspace.config, toolchain, arguments };
-    let products = simulator.build_beside(output, || build::run_cargo(cargo(kind, arguments)))?;
+    let products =
+        kind.with_heartbeat(output, || simulator.build_beside(output, || build::run_cargo(cargo(kind, arguments))))?;
     // The proof comes last, because the probe needs the simulator.
     wrapped.prove(&probe::PROBE, arguments, &[(&optimise::variable(probe::HOT_CRATE), optimise::HOT)])?;
     let mut binaries = build::binaries(workspace, &products, arguments, |_| true);
@@ -75,7 +74,8 @@ pub(super) fn build(
         }
     }
     let slow: Vec<_> = binaries.iter().filter(|binary| arguments.fast_binaries.contains(&binary.id)).collect();
-    if !slow.is_empty() && fast::build(workspace, &slow, arguments, |it| cargo(BuildKind::Fast, it)).is_err() {
+    let build_fast = || fast::build(workspace, &slow, arguments, |it| cargo(BuildKind::Fast, it));
+    if !slow.is_empty() && BuildKind::Fast.with_heartbeat(output, build_fast).is_err() {
         eprintln!("warning: the fast build has failed, so random incidents run in the ordinary build, which is slower");
         // If the user's profile sets the codegen units of all packages, the fast build has replaced the ordinary binary.
         build::run_cargo(cargo(kind, arguments))?;

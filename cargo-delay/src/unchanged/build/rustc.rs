@@ -6,12 +6,12 @@
 use super::{
     dep_info::{self, Correction},
     fast,
-    kind::{BuildKind, KIND_ENV},
     libraries::{self, Library},
     memory, optimise, patch,
 };
 use crate::build::{
     instrument::{HOOKED, READABLE, is_debuggable, required_analysis},
+    kind::{BuildKind, KIND_ENV},
     wrapper::{
         NO_LINTS, codegen_option, compiler_words, has, is_local, is_optimised, links, output_stem, run_compiler, value,
     },

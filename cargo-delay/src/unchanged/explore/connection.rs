@@ -23,18 +23,10 @@ pub(super) struct Connection {
     requests: ChildStdin,
     replies: BufReader<ChildStdout>,
     /// The file to which a narrated execution prints.
-    pub(super) output: PathBuf,
+    output: PathBuf,
     /// The test's `TMPDIR`.
     temporary: TempDir,
     start: Option<Start>,
-    pub(super) may_keep_starts: bool,
-}
-
-/// Whether an execution has failed. Running out of real time or memory does not count.
-pub(super) fn has_failed(execution: &Execution) -> bool {
-    let has_any = |facts: &[Fact]| facts.iter().any(|fact| execution.has(*fact));
-    !has_any(&[Fact::TimedOut, Fact::OutOfMemory])
-        && (execution.status != 0 || has_any(&[Fact::Deadlock, Fact::Cut, Fact::UnjoinedPanic, Fact::Unsupported]))
 }
 
 /// A new directory for [`Connection::open`]. All have names of one length, so that executions have the same addresses.
@@ -79,31 +71,13 @@ impl Connection {
         command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
-        Ok((
-            child,
-            Self { requests, replies: BufReader::new(replies), output, temporary, start: None, may_keep_starts: true },
-        ))
+        Ok((child, Self { requests, replies: BufReader::new(replies), output, temporary, start: None }))
     }
 
-    /// Runs a `schedule`. Returns `None` if the test binary has ended.
-    ///
-    /// A restored directory has other times and inodes, which a test may notice. So an incident that fails after a kept start is run
-    /// again from `main`. If it then passes, no further start is kept.
-    pub(super) fn ask(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Option<Execution>> {
-        let keeps_start = self.may_keep_starts && schedule.shares_start() && schedule.is_light(limits);
-        let mut execution = self.run(schedule, Limits { keeps_start, ..limits })?;
-        if execution.as_ref().is_some_and(|it| it.has(Fact::IsFromKeptStart) && has_failed(it)) {
-            execution = self.run(schedule, limits)?;
-            if let Some(passing) = execution.as_mut().filter(|it| !has_failed(it)) {
-                passing.facts.insert(Fact::FailsFromKeptStart, String::new());
-                self.may_keep_starts = false;
-            }
-        }
-        Ok(execution)
-    }
-
-    /// Runs a `schedule` from a kept start if the `limits` ask for that and the test allows it, and otherwise from `main`.
-    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Option<Execution>> {
+    /// Runs a `schedule` from a kept start if the `limits` and the test allow that, and otherwise from `main`. Returns `None` if the
+    /// test binary has ended.
+    pub(super) fn ask(&mut self, schedule: &Schedule, mut limits: Limits) -> io::Result<Option<Execution>> {
+        limits.keeps_start &= schedule.shares_start() && schedule.is_light(limits);
         let start = self.start.as_ref().filter(|it| limits.keeps_start && it.schedule.shares_start_with(schedule));
         if start.and_then(|start| start.directory.as_ref()).is_some_and(|it| it.restore().is_ok()) {
             return self.send(&schedule.request(limits));
@@ -122,6 +96,13 @@ impl Connection {
         let directory = SavedDirectory::save(self.temporary.path(), &in_use).ok();
         self.start = Some(Start { schedule: schedule.clone(), directory });
         self.send(&schedule.request(limits))
+    }
+
+    /// Creates an empty file for the output of a narrated execution.
+    pub(super) fn new_output(&self) -> io::Result<fs::File> {
+        // Truncating would make ext4 write the old contents out.
+        let _ = fs::remove_file(&self.output);
+        fs::File::create_new(&self.output)
     }
 
     fn empty_directory(&self) -> io::Result<()> {

@@ -31,9 +31,6 @@ const REPORT_ROWS: usize = 46;
 /// `--all-findings` ends the search of a test after this many distinct failures, or this many that were known after all.
 const FAILURES_MAX: usize = 10;
 
-/// The origin of a finding that the user has kept already.
-pub(super) const FOUND_BY_A_PIN: &str = "found by a pin";
-
 /// A line that suggests the smallest limits under which these `faults` would fail the test.
 fn limits_to_state(faults: &[Injection]) -> String {
     let (latencies, outages): (Vec<_>, Vec<_>) = faults.iter().partition(|it| it.disruption.is_slowness());
@@ -213,7 +210,7 @@ impl Session {
             );
         }
         parts.extend((!advice.is_empty()).then(|| advice.join("\n")));
-        let keep = if found.origin == FOUND_BY_A_PIN { String::new() } else { format!("\nkeep it with:   {pin}") };
+        let keep = if found.is_pinned { String::new() } else { format!("\nkeep it with:   {pin}") };
         parts.push(format!("replay it with: {replay}{keep}"));
         let mut page = story.report(&found.schedule, passing.as_ref().map(|(_, why)| why), REPORT_ROWS);
         for part in &parts {
@@ -246,7 +243,7 @@ impl Session {
     /// The name under which the settings file can accept a finding. A pin fails in any case.
     fn name(&self, found: &Finding) -> io::Result<Option<String>> {
         let name = self.driver.name(found.principal_risk(), &found.schedule, &found.execution)?;
-        Ok(name.filter(|_| found.origin != FOUND_BY_A_PIN))
+        Ok(name.filter(|_| !found.is_pinned))
     }
 
     /// How to accept a finding under its `names`, or to mark it as a known failure if it has none.

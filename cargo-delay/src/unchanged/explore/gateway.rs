@@ -9,7 +9,7 @@ use delay_driver::execution::Execution;
 use delay_sim::{
     access::{Access, Address},
     procfs,
-    wire::{Fact, Schedule, Switch},
+    wire::{End, Fact, Schedule, Switch},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -110,13 +110,13 @@ impl<'a> Gateway<'a> {
                 return Err(io::Error::other(format!("cannot find the server {host}: {error}")));
             }
         }
-        if let Some(cause) = execution.facts.get(&Fact::ServerIsDown) {
+        if let Some(cause) = execution.ended_by(End::ServerIsDown) {
             self.close(cause)?;
-        } else if let Some(address) = execution.facts.get(&Fact::WantsServer) {
+        } else if let Some(address) = execution.ended_by(End::WantsServer) {
             let address: Address = address.parse().map_err(io::Error::other)?;
             self.access.open.insert(address.clone(), processes_of(&address));
             self.locks.release();
-        } else if execution.has(Fact::WantsRealPorts) {
+        } else if execution.end == End::WantsRealPorts {
             self.access.has_real_ports = true;
         } else {
             self.reached.extend(self.access.open.keys().cloned());

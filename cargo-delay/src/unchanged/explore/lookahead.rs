@@ -1,12 +1,11 @@
 //! Runs the schedules that a search is about to ask for, on the cores that other tests leave idle.
 //!
-//! The search still takes one result after another, so the number of cores changes only its speed. A schedule that fails here is
-//! run again in the test's own process, with no other beside it.
+//! The search still takes one result after another, so the number of cores changes only its speed.
 
 use super::connection::{self, Connection};
 use crate::run::idle_cores::{self, Core};
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Fact, Limits, Schedule};
+use delay_sim::wire::{End, Fact, Limits, Schedule};
 use std::{
     collections::VecDeque,
     io,
@@ -28,21 +27,6 @@ const CLAIM_EVERY: Duration = Duration::from_millis(20);
 
 /// A test has at most one worker for this much of its memory. Half of that memory is for the workers' executions.
 const BYTES_PER_WORKER: u64 = 128 << 20;
-
-/// An execution with one of these facts has failed, depends on the limits of its worker, or needs the test's servers or files.
-const RUNS_AGAIN: [Fact; 11] = [
-    Fact::Deadlock,
-    Fact::UnjoinedPanic,
-    Fact::Unsupported,
-    Fact::TimedOut,
-    Fact::WantsServer,
-    Fact::WantsRealPorts,
-    Fact::WantsCopy,
-    Fact::EndangersFiles,
-    Fact::RehearsesAppend,
-    Fact::RehearsesCreation,
-    Fact::WantsRealFiles,
-];
 
 /// Schedules that share their start, each with its limits and the channel for its result. One worker runs them all.
 type Order = Vec<(Schedule, Limits, Sender<Execution>)>;
@@ -95,7 +79,6 @@ impl Drop for Workers {
 
 /// The workers of one test, if it has any at present.
 pub(super) struct Lookahead {
-    command: Command,
     scratch: PathBuf,
     workers: Option<Workers>,
     /// When to look for another idle core. `None` after the machine has had no room for a worker.
@@ -103,13 +86,13 @@ pub(super) struct Lookahead {
 }
 
 impl Lookahead {
-    /// `command` starts the test binary in the simulator. `scratch` is the temporary directory of the run.
-    pub(super) fn new(command: Command, scratch: &Path) -> Self {
-        Self { command, scratch: scratch.to_owned(), workers: None, next_claim: Some(Instant::now()) }
+    /// `scratch` is the temporary directory of the run.
+    pub(super) fn new(scratch: &Path) -> Self {
+        Self { scratch: scratch.to_owned(), workers: None, next_claim: Some(Instant::now()) }
     }
 
-    fn claim_core(&mut self) -> io::Result<()> {
-        let Self { command, scratch, workers, .. } = self;
+    fn claim_core(&mut self, command: &mut Command) -> io::Result<()> {
+        let Self { scratch, workers, .. } = self;
         let Some(core) = idle_cores::claim(scratch) else { return Ok(()) };
         let workers = match workers {
             Some(workers) => workers,
@@ -118,11 +101,18 @@ impl Lookahead {
         workers.add(command, scratch).map(|()| workers.cores.push(core))
     }
 
-    /// Orders the `upcoming` schedules, if a core is idle. All processes of the test together may have this much `memory`.
-    pub(super) fn begin(&mut self, upcoming: &dyn Fn(u64) -> Schedule, limits: Limits, memory: u64) {
+    /// Orders the `upcoming` schedules, if a core is idle. `command` starts the test binary in the simulator. All processes of the
+    /// test together may have this much `memory`.
+    pub(super) fn begin(
+        &mut self,
+        command: impl FnOnce() -> Command,
+        upcoming: &dyn Fn(u64) -> Schedule,
+        limits: Limits,
+        memory: u64,
+    ) {
         let has_room = self.workers.as_ref().map_or(1, |it| it.running.len() as u64) < memory / BYTES_PER_WORKER;
         if has_room && self.next_claim.is_some_and(|time| time <= Instant::now()) {
-            self.next_claim = self.claim_core().ok().map(|()| Instant::now() + CLAIM_EVERY);
+            self.next_claim = self.claim_core(&mut command()).ok().map(|()| Instant::now() + CLAIM_EVERY);
         }
         let Some(Workers { orders: Some(orders), running, pending, .. }) = &mut self.workers else { return };
         let memory = limits.memory.min(memory / 2 / running.len() as u64);
@@ -146,9 +136,10 @@ impl Lookahead {
         let (.., result) = workers.pending.pop_front().filter(|(ordered, its_limits, _)| {
             ordered == schedule && *its_limits == Limits { milliseconds: its_limits.milliseconds, ..limits }
         })?;
-        let execution = result.recv().ok().filter(|it| !it.has(Fact::OutOfMemory));
+        let execution = result.recv().ok().filter(|it| it.end != End::OutOfMemory);
         self.next_claim.take_if(|_| execution.is_none());
-        let execution = execution.filter(|it| it.status == 0 && !RUNS_AGAIN.iter().any(|fact| it.has(*fact)))?;
+        // Only the test's own process has the whole time and memory, and access to the test's servers and files.
+        let execution = execution.filter(|it| it.end.is_programs_own() && !it.has(Fact::SharesFiles))?;
         self.workers = Some(workers);
         Some(execution)
     }
@@ -161,20 +152,23 @@ mod tests {
     use delay_driver::budget::Budget;
     use delay_sim::wire::Settings;
 
-    /// Answers with the seed as its number of steps, and fails for the seed 100.
+    /// Answers with the seed as its number of steps, and runs out of time for the seed 100.
     const SIMULATOR: &str = r#"while IFS=$(printf '\t') read -r _ _ seed _; do
-        printf 'totals %s\t0\t0\nexit %s\n' "$seed" $((seed == 100)); done"#;
+        [ "$seed" = 100 ] && echo 'end timed-out '; printf 'totals %s\t0\t0\nexit 0\n' "$seed"; done"#;
 
     /// How many schedules in a row the workers answer.
     fn answered(script: &str, idle: usize, memory: u64) -> usize {
-        let (scratch, mut command) = (tempfile::tempdir().unwrap(), Command::new("sh"));
-        command.args(["-c", script]);
+        let scratch = tempfile::tempdir().unwrap();
+        let command = || {
+            let mut command = Command::new("sh");
+            command.args(["-c", script]);
+            command
+        };
         idle_cores::offer(scratch.path(), 0..idle);
-        let (mut lookahead, limits) =
-            (Lookahead::new(command, scratch.path()), Budget::default().limits(Duration::MAX));
+        let (mut lookahead, limits) = (Lookahead::new(scratch.path()), Budget::default().limits(Duration::MAX));
         let schedule = |seed| Schedule::new(Settings::new(Vec::new(), Vec::new()), seed, Vec::new());
         let is_answered = |&seed: &u64| {
-            lookahead.begin(&|ahead| schedule(seed + ahead), limits, memory);
+            lookahead.begin(command, &|ahead| schedule(seed + ahead), limits, memory);
             lookahead.take(&schedule(seed), limits).is_some_and(|it| u64::from(it.totals.steps) == seed)
         };
         let count = (0..200).take_while(is_answered).count();
@@ -183,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn results_come_in_their_order_until_a_failure() {
+    fn results_come_in_their_order_until_one_exceeds_a_limit() {
         assert_eq!(answered(SIMULATOR, 2, u64::MAX), 100);
     }
 

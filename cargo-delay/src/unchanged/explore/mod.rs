@@ -7,7 +7,6 @@ mod attributes;
 mod budget;
 mod connection;
 mod excused;
-mod fast_build;
 mod finding;
 mod gateway;
 mod incident;

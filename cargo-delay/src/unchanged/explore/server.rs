@@ -3,7 +3,6 @@
 use super::{
     connection,
     connection::Process,
-    fast_build::{Comparison, FastBuild},
     gateway::Gateway,
     lazy_names::LazyNames,
     lookahead::Lookahead,
@@ -11,11 +10,15 @@ use super::{
     symptom::symptom,
     user_files::{Holder, Next, UserFiles, WorkspaceLock},
 };
-use crate::suite::job::{JOB_ENV, Job};
+use crate::{
+    suite::job::{JOB_ENV, Job},
+    unchanged::build::fast,
+};
 use delay_binaries::constants::Constants;
 use delay_driver::{
     driver::Runner,
     execution::{Execution, Failure},
+    shortcuts::Shortcut,
 };
 use delay_formats::protocol::{EVENTS_ENV, Emitter, Event, Failing, Progress, REQUEST_ENV, Terms};
 use delay_sim::{
@@ -24,7 +27,7 @@ use delay_sim::{
     wire::{Database, Fact, Limits, MAP_ENV, NODES_ENV, Schedule},
 };
 use std::{
-    fs::{self, File},
+    collections::{HashMap, hash_map::Entry},
     io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
     process::Command,
@@ -37,22 +40,12 @@ const OUTPUT_BYTES_MAX: u64 = 4 << 20;
 
 const PROGRESS_EVERY_MS: u64 = 200;
 
-/// The ordinary build gets this many times as long for an execution as the fast build.
-const SLOWDOWN_MAX: u32 = 10;
-
 /// The test binary, stopped before its `main`.
 pub(super) struct Server {
-    ordinary: Process,
-    /// `None` if there is no fast build, or once that build has differed from the ordinary one.
-    fast: Option<FastBuild>,
-    /// How many executions the fast build has run.
-    pub(super) fast_executions: u64,
-    /// How many incidents have begun from a copy of the started cluster.
-    pub(super) copied_starts: u64,
-    /// An incident has failed from such a copy, and has passed from `main`.
-    pub(super) has_start_differed: bool,
-    /// How an incident has differed between the two builds, if one has.
-    pub(super) difference: Option<Comparison>,
+    /// The ordinary build and the fast build by their paths, each from its first schedule on.
+    processes: HashMap<PathBuf, Process>,
+    /// The fast build, if there is one that is up to date.
+    pub(super) fast_build: Option<PathBuf>,
     /// The temporary directory of the run.
     pub(super) scratch: PathBuf,
     /// `None` once it is known that executions could disturb each other.
@@ -108,23 +101,15 @@ fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>, files: &UserFiles) -
 
 impl Server {
     pub(super) fn start(job: &'static Job, emitter: &'static Emitter, scratch: &Path) -> io::Result<Self> {
-        let temporary = connection::temporary_directory(scratch)?;
-        let gateway = Gateway::new(job, temporary.path().with_extension("access"))?;
-        let (fast, files) = (FastBuild::find(&job.binary), UserFiles::of(job, scratch)?);
-        let for_incidents = serving(job, fast.as_ref().map_or(&job.binary, |fast| &fast.binary), &gateway, &files);
         Ok(Self {
-            ordinary: Process::start(&mut serving(job, &job.binary, &gateway, &files), temporary)?,
-            fast,
-            fast_executions: 0,
-            copied_starts: 0,
-            has_start_differed: false,
-            difference: None,
+            processes: HashMap::new(),
+            fast_build: fast::find(&job.binary),
             scratch: scratch.to_owned(),
-            lookahead: Some(Lookahead::new(for_incidents, scratch)),
+            lookahead: Some(Lookahead::new(scratch)),
             job,
             names: LazyNames::default(),
-            gateway,
-            files,
+            gateway: Gateway::new(job, connection::temporary_directory(scratch)?.path().with_extension("access"))?,
+            files: UserFiles::of(job, scratch)?,
             lock: WorkspaceLock::of(job)?,
             waited: Duration::ZERO,
             emitter,
@@ -136,79 +121,63 @@ impl Server {
         })
     }
 
-    pub(super) fn has_fast_build(&self) -> bool {
-        self.fast.is_some() || self.difference.is_some()
+    /// The binary and the limits with which a `schedule` uses the `allowed` shortcuts.
+    fn way(&self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> (PathBuf, Limits) {
+        let is_fast = allowed.contains(&Shortcut::FastBuild) && schedule.needs_no_stacks(limits);
+        let binary = self.fast_build.as_ref().filter(|_| is_fast).unwrap_or(&self.job.binary);
+        // The forks of a kept start would share the copy of the workspace.
+        (
+            binary.clone(),
+            Limits { keeps_start: allowed.contains(&Shortcut::KeptStart) && !self.files.has_copy(), ..limits },
+        )
     }
 
-    /// Starts a test `binary` with the present places.
-    fn start_process(&self, binary: &Path) -> io::Result<Process> {
-        let mut command = serving(self.job, binary, &self.gateway, &self.files);
-        let mut process = Process::start(&mut command, connection::temporary_directory(&self.scratch)?)?;
-        // The forks of a kept start would share the copy.
-        process.connection.may_keep_starts = !self.files.has_copy();
-        Ok(process)
-    }
-
-    /// Makes an `attempt` to run a schedule while no other test changes the user's files. Repeats it until it has the files that it needs.
-    fn with_files(&mut self, attempt: impl Fn(&mut Self) -> io::Result<Execution>) -> io::Result<Execution> {
-        loop {
+    /// Runs a `schedule` while no other test changes the user's files. Repeats the schedule until it has the files that it needs.
+    fn execute(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
+        let (binary, limits) = self.way(schedule, limits, allowed);
+        let ahead = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits));
+        let (is_ahead, mut next) = (ahead.is_some(), Next::GoOn);
+        let mut execution = if let Some(execution) = ahead {
+            execution
+        } else {
+            self.prepare_servers(limits.is_narrated)?;
             self.lock_workspace(Holder::Schedule)?;
-            let settled = attempt(self).and_then(|mut it| Ok((self.files.settle(&mut it)?, it)));
+            let settled = self.ask(&binary, schedule, limits).and_then(|mut it| {
+                next = self.files.settle(&mut it)?;
+                Ok(it)
+            });
             self.lock.release(Holder::Schedule)?;
-            let (next, execution) = settled?;
-            for Database { name, exists } in sharing::databases(&execution) {
-                self.emitter.send(Event::Database { name, exists });
-            }
-            if next == Next::GoOn {
-                return Ok(execution);
-            }
-            self.lookahead = None;
-            self.fast.iter_mut().for_each(|fast| fast.process = None);
-            self.ordinary = self.start_process(&self.job.binary)?;
+            settled?
+        };
+        for Database { name, exists } in sharing::databases(&execution) {
+            self.emitter.send(Event::Database { name, exists });
+        }
+        if next == Next::Restart {
+            (self.lookahead, self.processes) = Default::default();
             self.prepare_servers(true)?;
         }
-    }
-
-    fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        let ahead = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits));
-        if self.fast.is_none() || !schedule.needs_no_stacks(limits) {
-            return ahead.map_or_else(|| self.execute_ordinarily(schedule, limits), Ok);
+        if next == Next::Restart || self.gateway.grant(&execution)? {
+            return self.execute(schedule, limits, allowed);
         }
-        let mut execution = ahead.map_or_else(|| self.with_files(|it| it.ask_fast_build(schedule, limits)), Ok)?;
-        let fast = self.fast.as_mut().expect("checked above");
-        self.fast_executions += 1;
-        if fast.endings.translate(&mut execution) { Ok(execution) } else { self.repeat(schedule, limits, &execution) }
+        execution.shortcuts.extend(execution.has(Fact::IsFromKeptStart).then_some(Shortcut::KeptStart));
+        execution.shortcuts.extend(is_ahead.then_some(Shortcut::Cores));
+        execution.shortcuts.extend((binary != self.job.binary).then_some(Shortcut::FastBuild));
+        Ok(execution)
     }
 
-    /// Repeats an execution of the fast build in the ordinary one. If the two differ, the fast build is not used again.
-    fn repeat(&mut self, schedule: &Schedule, limits: Limits, fast: &Execution) -> io::Result<Execution> {
-        let limits = Limits { milliseconds: limits.milliseconds.saturating_mul(SLOWDOWN_MAX), ..limits };
-        let ordinary = self.execute_ordinarily(&fast.resolved(schedule), limits)?;
-        let comparison = self.fast.as_mut().map(|it| it.endings.compare(fast, &ordinary));
-        if comparison != Some(Comparison::Same) {
-            (self.fast, self.difference) = (None, comparison);
-            let command = serving(self.job, &self.job.binary, &self.gateway, &self.files);
-            self.lookahead = self.lookahead.take().map(|_| Lookahead::new(command, &self.scratch));
-        }
-        Ok(ordinary)
-    }
-
-    fn execute_ordinarily(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        self.prepare_servers(limits.is_narrated)?;
-        self.with_files(|server| {
-            let output = limits.is_narrated.then(|| server.new_output()).transpose()?;
-            let mut execution = server.ordinary.ask(schedule, limits, &server.job.runner)?;
-            output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
-            Ok(execution)
-        })
-    }
-
-    fn ask_fast_build(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        let unstarted = self.fast.as_ref().filter(|fast| fast.process.is_none());
-        let started = unstarted.map(|fast| self.start_process(&fast.binary)).transpose()?;
-        let process = &mut self.fast.as_mut().expect("the caller has checked").process;
-        *process = started.or(process.take());
-        process.as_mut().expect("it has been started").ask(schedule, limits, &self.job.runner)
+    /// Has the process of a `binary` run a `schedule`. Starts that process with the present places if there is none.
+    fn ask(&mut self, binary: &Path, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
+        let process = match self.processes.entry(binary.to_owned()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                let mut command = serving(self.job, binary, &self.gateway, &self.files);
+                entry.insert(Process::start(&mut command, connection::temporary_directory(&self.scratch)?)?)
+            }
+        };
+        let output = limits.is_narrated.then(|| process.connection.new_output()).transpose()?;
+        let mut execution = process.ask(schedule, limits, &self.job.runner)?;
+        output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
+        Ok(execution)
     }
 
     /// Waits for the test's turn at its servers, which it has to itself if it `is_alone`.
@@ -224,23 +193,16 @@ impl Server {
         self.waited += start.elapsed();
         Ok(())
     }
-
-    fn new_output(&self) -> io::Result<File> {
-        // Truncating would make ext4 write the old contents out.
-        let _ = fs::remove_file(&self.ordinary.connection.output);
-        File::create_new(&self.ordinary.connection.output)
-    }
 }
 
 impl Runner for Server {
     fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        let mut execution = self.execute(schedule, limits)?;
-        while self.gateway.grant(&execution)? {
-            execution = self.execute(schedule, limits)?;
-        }
+        self.run_quickly(schedule, limits, &[])
+    }
+
+    fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
+        let execution = self.execute(schedule, limits, allowed)?;
         self.lookahead.take_if(|_| execution.has(Fact::SharesFiles) || execution.has(Fact::OutsideWork));
-        self.copied_starts += u64::from(execution.has(Fact::IsFromKeptStart));
-        self.has_start_differed |= execution.has(Fact::FailsFromKeptStart);
         self.gateway.learn_databases(schedule, &execution)?;
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
         progress.executions += 1;
@@ -253,11 +215,11 @@ impl Runner for Server {
         Ok(execution)
     }
 
-    fn run_ahead(&mut self, upcoming: &dyn Fn(u64) -> Schedule, limits: Limits) {
-        // The workers run the fast build if there is one.
-        let suits_workers = self.fast.is_none() || upcoming(0).needs_no_stacks(limits);
-        if let (Some(lookahead), Some(terms), true) = (&mut self.lookahead, &self.terms, suits_workers) {
-            lookahead.begin(upcoming, limits, terms.memory_bytes);
+    fn run_ahead(&mut self, upcoming: &dyn Fn(u64) -> Schedule, limits: Limits, allowed: &[Shortcut]) {
+        let (binary, limits) = self.way(&upcoming(0), limits, allowed);
+        let Self { lookahead: Some(lookahead), terms: Some(terms), job, gateway, files, .. } = self else { return };
+        if allowed.contains(&Shortcut::Cores) {
+            lookahead.begin(|| serving(job, &binary, gateway, files), upcoming, limits, terms.memory_bytes);
         }
     }
 

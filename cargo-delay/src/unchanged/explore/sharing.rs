@@ -5,7 +5,7 @@
 //! a lock on the names of its databases. The locks are files, because each test has a process of its own.
 
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Database, Fact, mix_bytes};
+use delay_sim::wire::{Database, End, Fact, mix_bytes};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File, TryLockError},
@@ -47,21 +47,8 @@ impl OwnData {
 }
 
 pub(super) fn has_used_server_to_the_end(execution: &Execution) -> bool {
-    let has_ended_early =
-        execution.status != 0 || execution.totals.steps == 0 || ENDS.iter().any(|it| execution.has(*it));
-    !has_ended_early && execution.has(Fact::UsesServer)
+    execution.end == End::Exit && execution.status == 0 && execution.totals.steps > 0 && execution.has(Fact::UsesServer)
 }
-
-/// The facts of an execution that the simulator has ended.
-const ENDS: [Fact; 7] = [
-    Fact::Cut,
-    Fact::Deadlock,
-    Fact::TimedOut,
-    Fact::Unsupported,
-    Fact::WantsServer,
-    Fact::WantsRealPorts,
-    Fact::ServerIsDown,
-];
 
 /// The databases that an execution has created or dropped, in order.
 pub(super) fn databases(execution: &Execution) -> impl Iterator<Item = Database> {

@@ -1,7 +1,6 @@
 //! Schedules of unchanged tests as traces: saving, replaying and pins. The line `explorer:` holds the settings.
 
 use super::{
-    finding::FOUND_BY_A_PIN,
     saved_incident::{BEFORE_LABEL, incident_of, letters},
     server::print_output,
     session::{Ended, Session},
@@ -52,7 +51,7 @@ impl Session {
             skew: 0,
             clocks: Default::default(),
             verdict: if story.execution.passes() { trace::Verdict::Pass } else { trace::Verdict::Fail },
-            violation: story.saved_violation.clone(),
+            violation: story.saved_violation(),
             delays: deviations.iter().map(|deviation| u64::from(deviation.delays)).sum(),
             steps: story.execution.totals.steps.into(),
             lasso: None,
@@ -186,7 +185,7 @@ impl Session {
             self.tell_pin(pin.name.clone(), state, &pin.path);
             self.reported.passed_pins.extend((has_passed && pin.trace.verdict == trace::Verdict::Fail).then_some(pin));
             let Staged { run: (schedule, execution), fails, other_failures, .. } = staged;
-            if fails && !self.add_failure(&Finding::new(schedule, execution, FOUND_BY_A_PIN))? {
+            if fails && !self.add_failure(&Finding::of_pin(schedule, execution))? {
                 return Ok(None);
             }
             others.extend(other_failures.into_iter().map(|(schedule, _)| schedule));

@@ -13,10 +13,11 @@ use delay_driver::{
     minimise::confirm,
     outside::refusal,
     search::find_execution,
+    shares::Work,
     strategies::Sampler,
 };
 use delay_formats::protocol::Event;
-use delay_sim::wire::{Fact, IDLE_STEPS, Pace, Schedule};
+use delay_sim::wire::{End, Fact, IDLE_STEPS, Pace, Schedule};
 use std::{io, mem, rc::Rc, time::Duration};
 
 /// Schedules to try before a test is taken to fail under all of them.
@@ -106,9 +107,9 @@ impl Session {
         let shorter = self.stuck_sooner(default, first)?;
         let first = shorter.as_deref().unwrap_or(first);
         let is_finding = first.failure().is_some();
-        let samples = if first.has(Fact::Cut) { SAMPLES_IF_ENDLESS } else { SAMPLES };
+        let samples = if first.end == End::Cut { SAMPLES_IF_ENDLESS } else { SAMPLES };
         let (sampler, time) =
-            (Sampler::new(default.settings.clone(), &self.driver.budget), self.driver.time_left() / 3);
+            (Sampler::new(default.settings.clone(), &self.driver.budget), self.driver.time_for(Work::Triage));
         if is_finding && find_execution(&mut self.driver, sampler, samples, time, Execution::passes)?.found.is_some() {
             return self.minimise_and_fail(default, first, "found in the first schedule; others pass");
         }
@@ -130,7 +131,7 @@ impl Session {
         let confirmed = if is_quick { confirm(&mut self.driver, default, first, "")?.ok() } else { None };
         let plain = self.run_plainly(self.patience(first), !is_finding)?;
         // The default schedule may only have lacked the time to get to the same failure.
-        let may_get_further = plain == Plain::Fails && first.has(Fact::TimedOut);
+        let may_get_further = plain == Plain::Fails && first.end == End::TimedOut;
         let longer = may_get_further.then(|| self.driver.run_to_end(default)).transpose()?;
         let first = longer.as_deref().filter(|it| it.failure().is_some()).unwrap_or(first);
         let is_finding = first.failure().is_some();
@@ -182,7 +183,7 @@ impl Session {
         if *plain == Plain::Fails {
             return Ok(Ended::new(self.failure_verdict(), statement));
         }
-        if [Fact::EndangersFiles, Fact::WantsCopy, Fact::RehearsesAppend].iter().any(|fact| first.has(*fact)) {
+        if first.end == End::EndangersFiles || first.has(Fact::RehearsesAppend) {
             return Ok(self.inconclusive(&format!("{statement}\n  {DISPOSABLE_PATHS}")));
         }
         Ok(self.inconclusive(&format!(

@@ -1,10 +1,6 @@
 //! Has the driver explore a test, and turns what comes of that into the test's result.
 
-use super::{
-    fast_build::Comparison,
-    server::Server,
-    session::{Ended, Session},
-};
+use super::session::{Ended, Session};
 use crate::unchanged::settings_file::FILE;
 use delay_driver::{
     alone,
@@ -15,10 +11,7 @@ use delay_driver::{
     statement::Statement,
     survey::{Stop, Survey},
 };
-use delay_formats::{
-    numbers::count,
-    protocol::{Event, Verdict},
-};
+use delay_formats::protocol::{Event, Verdict};
 use delay_sim::wire::{Fact, Settings};
 use std::{env, io, time::UNIX_EPOCH};
 
@@ -26,13 +19,6 @@ use std::{env, io, time::UNIX_EPOCH};
 const STRATEGIES_ENV: &str = "CARGO_DELAY_STRATEGIES";
 
 const NO_TIME: &str = "not explored: the run had no time left for this test (see --run-budget)";
-
-const FAST_FAILURE_DOES_NOT_REPEAT: &str = "an incident failed in the fast build, but did not repeat in the ordinary build. \
-                                            Does the program depend on addresses, for example through a hash map's order?";
-const STARTS_DIFFER: &str =
-    "an incident failed only when it began from a copy of the started cluster, so later incidents started their own";
-
-const BUILDS_DIFFER: &str = "the fast build and the ordinary build ran their tasks in different orders, so later incidents ran in the ordinary build";
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
 /// valid, and runs that follow each other mostly save the same traces.
@@ -59,7 +45,7 @@ impl Session {
         survey.accepted_races.clone_from(&self.job.policy.accepted_races);
         survey.wants_all_findings = self.job.policy.wants_all_findings;
         self.driver.budget.may_ask_for_fast_build =
-            self.job.optimised.is_some() && !self.driver.runner.has_fast_build();
+            self.job.optimised.is_some() && self.driver.runner.fast_build.is_none();
         if self.requests_optimisation(&survey.first)? {
             self.postpone();
             return Ok(
@@ -186,57 +172,24 @@ impl Session {
         }
     }
 
-    /// Says how many incidents have used the fast build or a copy of the started cluster, and whether either has changed a result.
-    fn describe_fast_path(&self, statement: &mut Statement) {
-        let Server { fast_executions, copied_starts, has_start_differed, difference, .. } = &self.driver.runner;
-        if *copied_starts > 0 {
-            statement
-                .lines
-                .push(format!("{} began from a copy of the started cluster", count(*copied_starts, "incident")));
-        }
-        if *has_start_differed {
-            statement.add_note(STARTS_DIFFER);
-        }
-        if *fast_executions > 0 {
-            statement.lines.push(format!("the fast build ran {}", count(*fast_executions, "execution")));
-        }
-        match difference {
-            Some(Comparison::FailureDoesNotRepeat) => {
-                statement.doubts.insert(0, FAST_FAILURE_DOES_NOT_REPEAT.to_owned());
-            }
-            Some(Comparison::OtherTurns) => statement.lines.push(BUILDS_DIFFER.to_owned()),
-            Some(Comparison::Same) | None => {}
-        }
-    }
-
     /// The result of a test whose searches have found risks at most.
     fn conclude(&mut self, mut survey: Survey) -> io::Result<Ended> {
         if survey.is_postponed {
             self.postpone();
         }
-        let (budget, conditions, policy) = (self.driver.budget, self.driver.conditions.clone(), &self.job.policy);
-        let set_aside = self.driver.set_aside.clone();
+        let policy = &self.job.policy;
         let wants_checks = policy.settings.parse().is_ok_and(|settings: Settings| settings.checks_memory());
         survey.memory_obstacle = self.job.memory_obstacle.clone().filter(|_| wants_checks);
-        let faults = self.driver.faults.clone();
-        let mut statement = Statement::new(&survey, &budget, &conditions, &set_aside, &faults, |it| self.title(it))?;
-        statement.add_accepted(&policy.accepted);
-        let accepted = self.driver.accepted.results(&survey.requested);
-        let found: Vec<_> = accepted.iter().filter(|(_, is_found)| *is_found).map(|(name, _)| name.as_str()).collect();
-        statement.add_accepted_findings(&found);
-        for (name, is_found) in accepted {
+        (survey.accepted_risks, survey.has_unsafe) = (policy.accepted.clone(), self.job.has_unsafe);
+        let flavor_failure = survey.always_failing().map(|schedule| self.title(schedule)).transpose()?;
+        let mut statement = Statement::new(&survey, &self.driver, flavor_failure.as_deref());
+        for (name, is_found) in self.driver.accepted.results(&survey.requested) {
             self.emitter.send(Event::Accepted { name, is_found });
         }
-        statement.add_faults(&faults);
-        statement.add_memory(&survey, self.job.has_unsafe);
         statement.lines.extend(self.name_excused_failures()?);
         statement
             .lines
             .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));
-        self.describe_fast_path(&mut statement);
-        if let Some(why) = &self.driver.outside.refusal {
-            statement.doubts.insert(0, format!("under some schedules {why}"));
-        }
         if policy.expects_failure && survey.risks.is_empty() {
             statement
                 .doubts

@@ -16,7 +16,7 @@ use crate::{
         signatures::{Arguments, Name, Operand, Signature, socket_path},
     },
     scheduler::Scheduler,
-    wire::Fact,
+    wire::{End, Reply},
 };
 use std::{
     cell::Cell,
@@ -39,8 +39,8 @@ struct Guard {
 /// Set before `main`, unless the test was started without [`Places`].
 static GUARD: OnceLock<Guard> = OnceLock::new();
 
-/// The fact with which the execution has to end, once a call has been refused.
-static REFUSAL: OnceLock<(Fact, String)> = OnceLock::new();
+/// How the execution has to end, once a call has been refused.
+static REFUSAL: OnceLock<(End, String)> = OnceLock::new();
 
 thread_local! {
     /// True while this thread's calls are the guard's own, or have been checked in another way.
@@ -111,21 +111,21 @@ pub(crate) fn report(scheduler: &mut Scheduler) {
 
 /// The fact with which the execution has to end, if a call has been refused.
 #[inline]
-pub(crate) fn refusal() -> Option<&'static (Fact, String)> {
+pub(crate) fn refusal() -> Option<&'static (End, String)> {
     REFUSAL.get()
 }
 
 /// Records a `denial`, and returns the error number for the call.
 fn deny(denial: Denial) -> i32 {
-    let (fact, text) = match denial {
+    let (end, text) = match denial {
         Denial::Error(errno) => return errno,
-        Denial::NeedsCopy(path) => (Fact::WantsCopy, encode_path(&path)),
-        Denial::NeedsRealFiles => (Fact::WantsRealFiles, String::new()),
-        Denial::Unsafe(why) => (Fact::EndangersFiles, why),
+        Denial::NeedsCopy(path) => (End::WantsCopy, encode_path(&path)),
+        Denial::NeedsRealFiles => (End::WantsRealFiles, String::new()),
+        Denial::Unsafe(why) => (End::EndangersFiles, why),
     };
     // The process may die before it answers.
-    driver::tell(fact, &text);
-    REFUSAL.get_or_init(|| (fact, text));
+    driver::send(&Reply::End(end, text.clone()));
+    REFUSAL.get_or_init(|| (end, text));
     libc::EROFS
 }
 

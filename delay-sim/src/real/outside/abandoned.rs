@@ -10,7 +10,7 @@ use crate::{
     machine::real_time,
     real::{driver, guard},
     scheduler::Scheduler,
-    wire::Fact,
+    wire::End,
 };
 use std::time::Duration;
 
@@ -54,9 +54,10 @@ impl Outside {
         }
     }
 
-    /// Ends the execution with a last `fact`, and with it this process.
-    pub(crate) fn end(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, fact: Fact, text: &str) -> ! {
-        scheduler.facts.learn(fact, text);
+    /// Ends the execution and this process.
+    pub(crate) fn end(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, end: End, text: &str) -> ! {
+        scheduler.facts.end = end;
+        driver::tell_end(end, text);
         self.clean_up(scheduler, devices);
         guard::report(scheduler);
         driver::reply(scheduler, devices);

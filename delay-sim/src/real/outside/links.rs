@@ -14,7 +14,7 @@ use crate::{
     procfs,
     real::{address, descriptor, driver, guard},
     scheduler::Scheduler,
-    wire::{Fact, MILLISECOND},
+    wire::{End, Fact, MILLISECOND},
 };
 use libc::{pollfd, sockaddr};
 use std::{env, fs, mem, net::Ipv4Addr, os::unix::fs::MetadataExt as _, time::Duration};
@@ -195,7 +195,7 @@ impl Outside {
         let (now, (count, first)) = (scheduler.clock.now(), self.refusals);
         self.refusals = (count + 1, if count == 0 { now } else { first });
         if count >= REFUSALS_MAX && now - first > REFUSED_FOR_MAX {
-            self.end(scheduler, devices, Fact::Cut, "");
+            self.end(scheduler, devices, End::Cut, "");
         }
     }
 
@@ -230,14 +230,14 @@ impl Outside {
             return Some(Err(libc::ECONNREFUSED));
         }
         let Some(processes) = self.access.open.get(address) else {
-            self.end(scheduler, devices, Fact::WantsServer, &address.to_string());
+            self.end(scheduler, devices, End::WantsServer, &address.to_string());
         };
         match Link::connect(to, size, !processes.is_empty()) {
             Ok(link) => Some(Ok(Link { is_named: true, ..link })),
             Err(error) => self.end(
                 scheduler,
                 devices,
-                Fact::ServerIsDown,
+                End::ServerIsDown,
                 &format!("{address}: {}", std::io::Error::from_raw_os_error(error)),
             ),
         }

@@ -28,7 +28,7 @@ use crate::{
         real_time::{self, Mark},
     },
     scheduler::{Scheduler, Wait},
-    wire::{Fact, Limits, MILLISECOND, Pace},
+    wire::{End, Fact, Limits, MILLISECOND, Pace},
 };
 use activity::ServerActivity;
 use children::is_wait_over;
@@ -166,7 +166,7 @@ impl Outside {
     /// Ends an execution that is about to be killed for its time. Under a debugger there is no limit.
     fn check_deadline(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
         if !self.links.is_empty() && driver::has_driver() && real_time::now() > self.deadline {
-            self.end(scheduler, devices, Fact::TimedOut, "");
+            self.end(scheduler, devices, End::TimedOut, "");
         }
     }
 

@@ -1,6 +1,11 @@
 //! Says what the checks for unsafe code have found: a data race, a use of freed memory, a fatal signal or a stale read.
 
-use super::{Story, lines::Line, page::Part};
+use super::{
+    Story,
+    lines::Line,
+    page::Part,
+    violation::{Explained, Violation},
+};
 use delay_binaries::{code_map::short_name, names::Names};
 use delay_driver::execution::Failure;
 use delay_sim::wire::{Effect, Event, Kind};
@@ -47,20 +52,18 @@ impl Story<'_> {
     }
 
     /// The violation of an execution whose only failure is a data race.
-    pub(super) fn data_race(&self) -> Vec<Part> {
-        let title = format!("data race in {}", accessing_functions(&self.names, self.events));
-        [title.into()].into_iter().chain(self.racing_accesses()).collect()
+    pub(super) fn data_race(&self) -> Explained {
+        (Violation::DataRace { functions: accessing_functions(&self.names, self.events) }, self.racing_accesses())
     }
 
     /// The violation of an execution that has ended at a fatal signal or at a use of freed memory, if the place of that is known.
-    pub(super) fn fatal_operation(&self) -> Option<Vec<Part>> {
+    pub(super) fn fatal_operation(&self) -> Option<Explained> {
         let line = self.lines_of(Kind::Fatal).next()?;
-        let mut parts = vec![format!("{} {}", line.task, line.text).into()];
-        parts.extend(self.place(line).map(|place| format!("  at {place}").into()));
+        let mut parts: Vec<_> = self.place(line).map(|place| format!("  at {place}").into()).into_iter().collect();
         if self.execution.failure() == Some(Failure::FreedMemory) {
             parts.extend(self.lines_of(Kind::Conflict).map(|line| self.evidence("earlier, ", line)));
         }
-        Some(parts)
+        Some((Violation::Described(format!("{} {}", line.task, line.text)), parts))
     }
 
     /// Adds the data race and the stale reads that have come before another failure to the violation, and points out poison.
@@ -71,7 +74,7 @@ impl Story<'_> {
             parts.push("before that, there is a data race:".to_owned().into());
             parts.extend(self.racing_accesses());
         }
-        if self.violation.iter().any(|part| POISONED_VALUES.iter().any(|value| part.text.contains(value))) {
+        if self.explanation.iter().any(|part| POISONED_VALUES.iter().any(|value| part.text.contains(value))) {
             parts.push(POISON_NOTE.to_owned().into());
         }
         let is_stale = |line: &&Line<'_>| {
@@ -79,6 +82,6 @@ impl Story<'_> {
         };
         parts.extend(self.lines_of(Kind::Deviation).filter(is_stale).map(|line| self.evidence("", line)));
         parts.extend(self.lines_of(Kind::MissedStore).map(|line| self.evidence("", line)));
-        self.violation.extend(parts);
+        self.explanation.extend(parts);
     }
 }

@@ -24,11 +24,12 @@ pub(super) mod why;
 use calls::Calls;
 use delay_binaries::names::Names;
 use delay_driver::execution::{Execution, Failure};
-use delay_formats::{numbers::count, wording::shown};
+use delay_formats::numbers::count;
 use delay_sim::wire::{Effect, Event, Fact, Kind, MAIN, Taken};
 use lines::{Line, Weight};
 use page::Part;
 use std::{collections::HashMap, rc::Rc};
+use violation::{Explained, Violation};
 
 /// Begins a line of the violation, so that a trace holds it. The values may be secrets, and are not told.
 pub(super) const NEEDS_VARIABLES: &str = "  note: a replay may need the same values of these environment variables:";
@@ -41,9 +42,10 @@ pub(super) struct Story<'a> {
     calls: Calls<'a>,
     /// The panic that the title names.
     first_panic: Option<&'a Event>,
-    violation: Vec<Part>,
-    /// The same for a trace, which holds no values that may have come from a server.
-    pub(super) saved_violation: Vec<String>,
+    /// The failure, after the panic that has caused it if that is another one.
+    violations: Vec<Explained>,
+    /// The lines of a report about those violations.
+    explanation: Vec<Part>,
     /// The test has a server, so its messages may hold passwords or the server's data.
     may_hold_secrets: bool,
     /// Reports and diagrams show what was sent and written. No trace does.
@@ -98,25 +100,19 @@ impl<'a> Story<'a> {
             calls,
             first_panic: cause.or(last),
             keys: requests::number_keys(&lines),
-            violation: Vec::new(),
-            saved_violation: Vec::new(),
+            violations: Vec::new(),
+            explanation: Vec::new(),
             may_hold_secrets,
             shows_bytes: !may_hold_secrets,
             lines,
             locks,
         };
-        story.violation = story.violation(last);
-        if let Some(cause) = cause {
-            story.violation[0].text.insert_str(0, "then: ");
-            story.violation.splice(..0, story.panic_lines(cause));
-        }
-        story.saved_violation = story.violation_without_values();
+        story.violations =
+            cause.map(|cause| story.explain_panic(cause)).into_iter().chain(story.explain_failure(last)).collect();
+        story.explanation = violation::lines(&story.violations, Violation::sentence);
         story.explain_abort(usual);
         story.explain_memory();
-        if let Some(names) = execution.facts.get(&Fact::ReadsVariables).filter(|_| execution.failure().is_some()) {
-            story.violation.push(format!("{NEEDS_VARIABLES}{names}").into());
-            story.saved_violation.push(format!("{NEEDS_VARIABLES}{names}"));
-        }
+        story.explanation.extend(story.variables_note().map(Part::from));
         story
     }
 
@@ -157,14 +153,13 @@ impl<'a> Story<'a> {
     }
 
     pub(super) fn title(&self) -> String {
-        shown(self.violation.first().map_or("it passes", |first| &first.text).to_owned())
+        self.explanation.first().map_or("it passes", |first| &first.text).to_owned()
     }
 
     /// Leaves the messages of panics out of the title and the trace.
     pub(super) fn hide_messages(&mut self) {
         self.may_hold_secrets = true;
-        self.saved_violation = self.violation_without_values();
-        self.violation = self.saved_violation.iter().cloned().map(Part::from).collect();
+        self.explanation = violation::lines(&self.without_values(), Violation::sentence);
     }
 
     /// The title, and the place of its panic if it is one.

@@ -115,7 +115,7 @@ impl Story<'_> {
     /// What a diagram of this story's `trace` shows, perhaps beside a `passing` story.
     pub(crate) fn diagram_notes(&self, trace: &Trace, passing: Option<&(Self, Why)>) -> Notes {
         let mut header = Page::default();
-        for row in &self.saved_violation {
+        for row in &self.saved_violation() {
             header.push(row, 0);
         }
         self.push_waits(&mut header);

@@ -21,6 +21,7 @@ const CALLER_RANKS: usize = 4;
 const CALLERS_MAX: usize = 4;
 
 /// One line of a violation.
+#[derive(Clone)]
 pub(super) struct Part {
     pub(super) text: String,
     /// A report leaves out the lines of the highest ranks first. Only the later lines of a message have a rank above 0.

@@ -28,7 +28,7 @@ impl Story<'_> {
     /// The violation, the waits, the timeline, the schedule, the disk, and `why` another schedule passes, for a page of so many `rows`.
     pub(crate) fn report(&self, schedule: &Schedule, why: Option<&Why>, rows: usize) -> Page {
         let mut page = Page::default();
-        self.violation.iter().for_each(|part| page.push(&part.text, part.rank));
+        self.explanation.iter().for_each(|part| page.push(&part.text, part.rank));
         self.push_waits(&mut page);
         let is_about_hosts = self.is_about_hosts();
         self.push_timeline(

@@ -10,13 +10,12 @@ mod reset;
 #[cfg(unix)]
 mod tests;
 
-use super::connection::has_failed;
 use crate::suite::job::Job;
 use copy::WorkspaceCopy;
 use delay_driver::execution::Execution;
 use delay_sim::{
     places::{CHANGE_MARK, Places, SETTING, decode_path, moved},
-    wire::{Fact, mix_bytes},
+    wire::{End, Fact, mix_bytes},
 };
 pub(super) use lock::{Holder, WorkspaceLock};
 use std::{
@@ -91,7 +90,7 @@ fn create_private_directory(path: &Path) -> io::Result<()> {
 /// The child reads the real file, so it has missed that append.
 fn misled_child(execution: &Execution) -> Option<String> {
     let path = execution.facts.get(&Fact::RehearsesAppend).filter(|_| execution.has(Fact::HasChildren))?;
-    has_failed(execution).then(|| {
+    (execution.end.is_programs_own() && !execution.has_succeeded()).then(|| {
         format!("it appends to {path}, which is not among the {SETTING}, and its child process would not see the private copy")
     })
 }
@@ -142,10 +141,11 @@ impl UserFiles {
     }
 
     /// Resets the copy and the stand-ins after an `execution`, and provides any file that the execution was stopped for. If no copy
-    /// can make the test safe, adds `Fact::Unsupported` with the reason, which makes the result `OPEN`.
+    /// can make the test safe, ends the execution with `End::EndangersFiles`, which makes the result `OPEN`.
     pub(super) fn settle(&mut self, execution: &mut Execution) -> io::Result<Next> {
-        let wanted = execution.facts.get(&Fact::WantsCopy).and_then(|text| decode_path(text));
-        let mut refusal = execution.facts.get(&Fact::EndangersFiles).cloned().or_else(|| misled_child(execution));
+        let wanted = execution.ended_by(End::WantsCopy).and_then(decode_path);
+        let mut refusal =
+            execution.ended_by(End::EndangersFiles).map(str::to_owned).or_else(|| misled_child(execution));
         if wanted.is_some() || refusal.is_some() {
             self.are_at_stake = true;
             self.leftover = self.leftover.take().filter(|path| exists(path)).or_else(|| self.created_file());
@@ -173,7 +173,9 @@ impl UserFiles {
             (None, _) if self.ends_rehearsal(execution, has_left_stand_ins) => next = Next::Restart,
             (None, _) => {}
         }
-        execution.facts.extend(refusal.map(|why| (Fact::Unsupported, why)));
+        if let Some(why) = refusal {
+            (execution.end, execution.end_text) = (End::EndangersFiles, why);
+        }
         if next == Next::Restart {
             self.save()?;
         }
@@ -196,12 +198,12 @@ impl UserFiles {
     fn ends_rehearsal(&mut self, execution: &Execution, has_left_stand_ins: bool) -> bool {
         let before = (self.places.may_append, self.places.may_create);
         // Only an execution that has passed shows all that the test does with its files.
-        let has_passed = execution.status == 0 && !has_failed(execution);
+        let has_passed = execution.has_succeeded();
         let has_created = execution.has(Fact::RehearsesCreation);
         let is_first = has_passed && has_created && !mem::replace(&mut self.has_rehearsed_creation, true);
         // A node syncs the real directory of its new file, and a server may read that file.
         let has_other_users = execution.has(Fact::HasNodes) || execution.has(Fact::UsesServer);
-        let needs_real = execution.has(Fact::WantsRealFiles) || has_created && has_other_users;
+        let needs_real = execution.end == End::WantsRealFiles || has_created && has_other_users;
         self.places.may_append |= has_passed && execution.has(Fact::RehearsesAppend);
         self.places.may_create |= needs_real || is_first && has_left_stand_ins;
         before != (self.places.may_append, self.places.may_create)

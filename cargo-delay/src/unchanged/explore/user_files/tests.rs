@@ -4,7 +4,7 @@ use super::{Next, UserFiles};
 use delay_driver::execution::Execution;
 use delay_sim::{
     places::{Places, encode_path},
-    wire::Fact,
+    wire::{End, Fact},
 };
 use std::{
     fs,
@@ -54,11 +54,11 @@ impl Run {
 
     /// Settles an execution that has ended before a change of `path`. Returns why the test is not explored, if it is not.
     fn want(&mut self, path: &str) -> Option<String> {
-        let facts = [(Fact::WantsCopy, encode_path(&self.real(path)))].into();
-        let mut execution = Execution { facts, ..Execution::default() };
+        let end_text = encode_path(&self.real(path));
+        let mut execution = Execution { end: End::WantsCopy, end_text, ..Execution::default() };
         let next = self.files.settle(&mut execution).unwrap();
-        assert_eq!(next == Next::Restart, !execution.has(Fact::Unsupported));
-        execution.facts.remove(&Fact::Unsupported)
+        assert_eq!(next == Next::Restart, execution.end == End::WantsCopy);
+        execution.ended_by(End::EndangersFiles).map(str::to_owned)
     }
 
     /// Settles an execution that has run a `script` in the copy. Returns whether the script counts as a change.

@@ -1,0 +1,91 @@
+//! The table that divides the time of a test among its kinds of work.
+
+use crate::{budget::Budget, driver::Driver};
+use std::time::Duration;
+
+/// How long the random incidents of a cluster run in addition to the default budget. If they finish early, an incomplete baseline may
+/// use the rest of this time, and gets no other overtime. With a budget that the user has set, the baseline begins after this time.
+pub(crate) const CLUSTER_INCIDENT_TIME: Duration = Duration::from_secs(30);
+
+/// The same for a test without nodes. A cluster that has reached its required number of incidents also stops after this time.
+pub(crate) const INCIDENT_TIME: Duration = Duration::from_secs(10);
+
+/// The search with a late task and the one with forced yields each get one part in this many of a test's time and work.
+pub(crate) const SIDE_SEARCH_SHARE: u32 = 6;
+
+/// A kind of work that gets only a part of the test's time. The main searches get what the others leave.
+#[derive(Clone, Copy, Debug)]
+pub enum Work {
+    /// The random incidents before the baseline.
+    FirstIncidents,
+    /// The random incidents after the baseline, which need a budget or a number of samples.
+    LaterIncidents,
+    MemoryChecks,
+    SideSearch,
+    /// The searches for a simpler schedule with the same failure.
+    Minimising,
+    /// The search for a passing schedule, after the default schedule has failed.
+    Triage,
+}
+
+impl Budget {
+    /// The time for this `work`, out of the time that is `left`. Also returns the part of that time which is kept for later incidents.
+    fn share(&self, work: Work, left: Duration) -> (Duration, Duration) {
+        let is_timed_cluster = self.is_cluster && self.time.is_some();
+        let (parts, whole) = match work {
+            Work::FirstIncidents if is_timed_cluster => (7, 8),
+            Work::FirstIncidents if self.is_default() && self.is_cluster => (3, 4),
+            Work::FirstIncidents if self.is_default() => (1, 2),
+            Work::FirstIncidents | Work::Minimising => (1, 4),
+            Work::LaterIncidents if is_timed_cluster => return (self.reserved.min(left), Duration::ZERO),
+            Work::LaterIncidents => (3, 4),
+            Work::MemoryChecks => (1, 2),
+            Work::SideSearch => (1, SIDE_SEARCH_SHARE),
+            Work::Triage => (1, 3),
+        };
+        let (share, is_split) = (left / whole * parts, is_timed_cluster && matches!(work, Work::FirstIncidents));
+        (share, if is_split { share.saturating_sub(CLUSTER_INCIDENT_TIME) } else { Duration::ZERO })
+    }
+}
+
+impl Driver {
+    /// The time for this `work`, if it begins now.
+    pub fn time_for(&self, work: Work) -> Duration {
+        self.budget.share(work, self.time_left()).0
+    }
+
+    /// Adds `time` to a default budget, for work that begins now. The caller passes the result to [`Self::end_own_time`].
+    pub(crate) fn begin_own_time(&mut self, time: Duration) -> OwnTime {
+        let own = OwnTime { extra_before: self.budget.extra, began: self.runner.elapsed() };
+        self.budget.extra += time;
+        own
+    }
+
+    /// Leaves the other searches as much of a default budget as they had before the work with its `own` time.
+    pub(crate) fn end_own_time(&mut self, own: OwnTime) {
+        self.budget.extra = own.extra_before + self.runner.elapsed().saturating_sub(own.began);
+        self.runner.renew_deadline();
+    }
+
+    /// Runs a `search` of random incidents, and gives it its time. The search returns whether it wants to go on after the baseline.
+    pub(crate) fn with_incident_time<E>(
+        &mut self,
+        work: Work,
+        search: impl FnOnce(&mut Self, Duration) -> Result<bool, E>,
+    ) -> Result<(), E> {
+        let own = self.begin_own_time(if self.budget.is_cluster { CLUSTER_INCIDENT_TIME } else { INCIDENT_TIME });
+        let (share, later) = self.budget.share(work, self.time_left().saturating_add(self.budget.reserved));
+        self.budget.reserved = Duration::ZERO;
+        let goes_on = search(self, share.saturating_sub(later));
+        self.end_own_time(own);
+        self.budget.reserved = if goes_on? { later } else { Duration::ZERO };
+        Ok(())
+    }
+}
+
+/// The start of work whose time comes on top of a default budget.
+#[derive(Clone, Copy)]
+pub(crate) struct OwnTime {
+    extra_before: Duration,
+    began: Duration,
+}

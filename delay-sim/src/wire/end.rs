@@ -1,0 +1,45 @@
+//! Why an execution has ended.
+
+use crate::text::named;
+
+named! {
+    /// Why an execution has ended. If it reports several ends, the one that comes last in this list counts.
+    #[derive(Default)]
+    End {
+        /// The program has exited or has died, as the status of its process shows. The simulator also exits once the rest of the
+        /// program cannot change the result.
+        #[default]
+        Exit = "exit",
+        /// The execution has reached its limit on steps.
+        Cut = "cut",
+        Deadlock = "deadlock",
+        /// The program has used freed memory, or has freed a block twice. The text is the [`Culprit`](super::Culprit).
+        FreedMemory = "freed-memory",
+        /// The program connects to an allowed address that is not open yet. The text is that address.
+        WantsServer = "wants-server",
+        /// The program starts a child process, which may be meant to listen on a port that is free only in the simulation.
+        WantsRealPorts = "wants-real-ports",
+        /// A named server takes no connection. The text is the address and the error.
+        ServerIsDown = "server-is-down",
+        /// A call, such as the start of a child, needs real files and not the stand-ins of a rehearsal.
+        WantsRealFiles = "wants-real-files",
+        /// A call would change a path of the workspace that has no private copy. The text is that path, from
+        /// [`encode_path`](crate::places::encode_path).
+        WantsCopy = "wants-copy",
+        OutOfMemory = "out-of-memory",
+        /// The execution has reached its limit on real time.
+        TimedOut = "timed-out",
+        /// The program does something that cannot be simulated. The text says what.
+        Unsupported = "unsupported",
+        /// Going on would endanger the user's files. The text says how.
+        EndangersFiles = "endangers-files",
+    }
+}
+
+impl End {
+    /// Whether the end comes from the program's own behaviour, and so can be a pass or a failure. Any other end comes from a limit of
+    /// the machine, or from something that cargo-delay has to provide or cannot allow.
+    pub fn is_programs_own(self) -> bool {
+        self <= Self::FreedMemory
+    }
+}
