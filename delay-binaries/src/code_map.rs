@@ -2,7 +2,7 @@
 
 pub use super::symbols::demangle;
 use super::{own_code::OwnCode, symbols::DROP_GLUE};
-use delay_sim::wire::{ATOMIC, CODE_BYTES, Code, HOUSEKEEPING, UNSAFE};
+use delay_sim::wire::{ATOMIC, CODE_BYTES, Code, HOUSEKEEPING, RUST, UNSAFE};
 use object::{Object as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io, ops::Range, sync::LazyLock};
 
@@ -64,8 +64,12 @@ pub fn map(functions: &[Function], own: &OwnCode) -> (Vec<u8>, String) {
         map.resize(map.len().max(end), Code::Glue as u8);
         let is_in = |module| name.trim_start_matches('<').starts_with(module);
         let is_unsafe = code == Code::Crate || code == Code::Own && own.has_unsafe;
-        let marks =
-            [(HOUSEKEEPING, is_in("tokio::runtime::")), (ATOMIC, is_in("core::sync::atomic::")), (UNSAFE, is_unsafe)];
+        let marks = [
+            (HOUSEKEEPING, is_in("tokio::runtime::")),
+            (ATOMIC, is_in("core::sync::atomic::")),
+            (UNSAFE, is_unsafe),
+            (RUST, name.contains("::")),
+        ];
         map[start..end]
             .fill(marks.iter().filter(|(_, applies)| *applies).fold(code as u8, |byte, (mark, _)| byte | mark));
         if code > Code::Logging {

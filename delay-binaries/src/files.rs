@@ -2,7 +2,8 @@
 
 use delay_formats::watched::Map;
 use object::{
-    Object as _, ObjectSection as _, ObjectSegment as _, ObjectSymbol as _, SymbolKind, read::archive::ArchiveFile,
+    Object as _, ObjectSection as _, ObjectSegment as _, ObjectSymbol as _, SymbolKind, SymbolScope,
+    read::archive::ArchiveFile,
 };
 use std::{
     hash::{DefaultHasher, Hasher as _},
@@ -37,16 +38,34 @@ pub fn wrapped_functions(object: &[u8]) -> io::Result<Vec<&str>> {
     Ok(file.symbols().filter_map(|symbol| symbol.name().ok()?.strip_prefix("__wrap_")).collect())
 }
 
-/// The bitcode of each object file in an rlib. Returns `None` if the rlib is damaged.
-pub fn bitcode(rlib: &[u8]) -> Option<Vec<&[u8]>> {
-    let mut modules = Vec::new();
-    for member in ArchiveFile::parse(rlib).ok()?.members() {
-        let member = member.ok()?;
-        if member.name().ends_with(b".o") {
-            modules.extend(section(member.data(rlib).ok()?, &[".llvmbc"]));
+/// The compiled code of a library of std.
+#[derive(Default, Debug)]
+pub struct Rlib<'a> {
+    /// The bitcode of each object file.
+    pub modules: Vec<&'a [u8]>,
+    /// The symbols of the instances of generic functions that the library exports. rustc may call those instead of compiling its own.
+    pub generics: Vec<&'a str>,
+}
+
+impl<'a> Rlib<'a> {
+    /// Returns `None` if the `file` is damaged.
+    pub fn parse(file: &'a [u8]) -> Option<Self> {
+        let mut rlib = Self::default();
+        for member in ArchiveFile::parse(file).ok()?.members() {
+            let member = member.ok()?;
+            if member.name().ends_with(b".o") {
+                let contents = member.data(file).ok()?;
+                rlib.modules.extend(section(contents, &[".llvmbc"]));
+                let object = object::File::parse(contents).ok()?;
+                let exported =
+                    object.symbols().filter(|it| it.kind() == SymbolKind::Text && it.scope() == SymbolScope::Dynamic);
+                // The name of a method begins with a bracket in any case.
+                let is_generic = |name: &&str| format!("{:#}", rustc_demangle::demangle(name)).rfind('<') > Some(0);
+                rlib.generics.extend(exported.filter_map(|symbol| symbol.name().ok()).filter(is_generic));
+            }
         }
+        Some(rlib)
     }
-    Some(modules)
 }
 
 /// Finds the global allocator and the writable statics of an executable. The caller fills in the map's `packages`.

@@ -8,7 +8,7 @@ use crate::{
 use delay_sim::wire::Code;
 use std::{
     collections::{BTreeSet, HashMap},
-    io,
+    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -39,18 +39,34 @@ impl<'a> Sources<'a> {
         let mut own = OwnCode::new(crates, functions, |address| self.file_at(address));
         // A closure from a dependency's macro counts as the user's function, but its file is the dependency's. Such files are skipped.
         let is_own = |file: &PathBuf| crates.iter().any(|krate| file.starts_with(&krate.directory));
-        own.has_unsafe = self.files(&own, Code::Own).into_iter().filter(is_own).any(|file| unsafe_code::is_in(&file));
+        own.has_unsafe = self.own_files(&own).into_iter().filter(is_own).any(|file| unsafe_code::is_in(&file));
         own
     }
 
-    /// Returns a message that names a source file with atomic operations in assembly. Its path is shown relative to `root`.
-    pub fn find_assembly(&self, own: &OwnCode, root: &str) -> Option<String> {
-        unsafe_code::find_assembly(&self.files(own, Code::Crate), root)
+    /// Lists the instructions that come from atomic operations in assembly, for the simulator's file with
+    /// [`ASSEMBLY_EXTENSION`](delay_sim::wire::ASSEMBLY_EXTENSION). Paths are shown relative to `root`.
+    pub fn atomic_assembly(&self, root: &str) -> String {
+        let mut blocks = HashMap::new();
+        let mut list = Vec::new();
+        for Function { addresses, .. } in self.functions {
+            for (address, _, place) in
+                self.lines.find_location_range(addresses.start, addresses.end).into_iter().flatten()
+            {
+                let Some((file, line)) = place.file.zip(place.line).filter(|_| addresses.contains(&address)) else {
+                    continue;
+                };
+                let read = || unsafe_code::atomic_assembly(&fs::read_to_string(file).unwrap_or_default());
+                if blocks.entry(file).or_insert_with(read).iter().any(|lines| lines.contains(&line)) {
+                    list.push(format!("{address} {}:{line}\n", code_map::short_path(file, root)));
+                }
+            }
+        }
+        list.concat()
     }
 
-    /// The source files of the functions whose class is `least` or higher.
-    fn files(&self, own: &OwnCode, least: Code) -> BTreeSet<PathBuf> {
-        let wanted = self.functions.iter().filter(|function| code_map::classify(&function.name, own) >= least);
+    /// The source files of the user's functions.
+    fn own_files(&self, own: &OwnCode) -> BTreeSet<PathBuf> {
+        let wanted = self.functions.iter().filter(|function| code_map::classify(&function.name, own) == Code::Own);
         wanted.filter_map(|function| self.file_at(function.addresses.start)).collect()
     }
 

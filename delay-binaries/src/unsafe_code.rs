@@ -1,17 +1,12 @@
 //! Looks at source files for `unsafe` code, and for atomic operations in assembly, which no hook can see.
 
-use crate::code_map;
-use std::{
-    collections::BTreeSet,
-    fs,
-    path::{Path, PathBuf},
-};
-
-/// These packages fence in assembly, except under Miri. They are compiled with `--cfg=miri`, so that the hooks see their fences.
-pub const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-listener"];
+use std::{fs, ops::RangeInclusive, path::Path};
 
 /// Parts of the instructions of x86 and ARM that are atomic operations or fences.
-const ATOMIC_INSTRUCTIONS: [&str; 6] = ["mfence", "cmpxchg", "\"dmb ", "\"ldax", "\"ldxp", "\"casp"];
+const ATOMIC_INSTRUCTIONS: [&str; 14] = [
+    "\"lock ", "\"lock;", "\"lock\"", "; lock ", "xacquire", "xrelease", "mfence", "cmpxchg", "dmb ", "ldax", "ldxp",
+    "ldar", "stlr", "casp",
+];
 
 /// Whether the `source` has one of the `parts` outside its line comments.
 fn mentions(source: &str, parts: &[&str]) -> bool {
@@ -34,20 +29,19 @@ fn arguments(text: &str) -> &str {
     text.split(closes).next().unwrap_or(text)
 }
 
-fn has_atomic_assembly(source: &str) -> bool {
-    // `lock` is also an ordinary word, so that prefix counts only within the arguments of the macro.
-    let has_lock_prefix = source.split("asm!").skip(1).any(|rest| mentions(arguments(rest), &["\"lock ", "\"lock;"]));
-    has_lock_prefix || mentions(source, &["asm!", "_mm_mfence"]) && mentions(source, &ATOMIC_INSTRUCTIONS)
-}
-
-/// Returns a message that names the first of the `files` with atomic operations in assembly. Paths are shown relative to `root`.
-pub(crate) fn find_assembly(files: &BTreeSet<PathBuf>, root: &str) -> Option<String> {
-    let suspects =
-        files.iter().filter(|file| fs::read_to_string(file).is_ok_and(|source| has_atomic_assembly(&source)));
-    let is_portable = |file: &String| PORTABLE_UNDER_MIRI.iter().any(|package| file.starts_with(package));
-    let file =
-        suspects.map(|file| code_map::short_path(&file.to_string_lossy(), root)).find(|file| !is_portable(file))?;
-    Some(format!("{file} has atomic operations in assembly"))
+/// The lines of each `asm!` in `source` that has an atomic operation or a fence, and of each call of `_mm_mfence`.
+pub(crate) fn atomic_assembly(source: &str) -> Vec<RangeInclusive<u32>> {
+    // `xchg` is atomic if one of its operands is in memory.
+    let is_exchange = |line: &str| line.split_once("xchg ").is_some_and(|(_, operands)| operands.contains('['));
+    let is_atomic = |text: &str| mentions(text, &ATOMIC_INSTRUCTIONS) || text.lines().any(is_exchange);
+    let blocks = source.match_indices("asm!").chain(source.match_indices("_mm_mfence(")).filter_map(|(at, _)| {
+        let block = arguments(&source[at..]);
+        // A macro may take its instruction from elsewhere in the file.
+        let is_template = mentions(block, &["concat!"]) && block.contains('$');
+        let first = source[..at].matches('\n').count() as u32 + 1;
+        is_atomic(if is_template { source } else { block }).then(|| first..=first + block.matches('\n').count() as u32)
+    });
+    blocks.collect()
 }
 
 #[cfg(test)]
@@ -61,9 +55,13 @@ mod tests {
             ("unsafe { core::arch::x86_64::_mm_mfence() }", true),
             (r#"unsafe { asm!("cpuid") } // needs no mfence"#, false),
             (r#"asm!("pause"); mutex.lock().expect("lock is poisoned")"#, false),
+            (r#"asm!("xchg {0:r}, rbx", "cpuid")"#, false),
+            (r#"asm!("xchg qword ptr [{0}], {1}")"#, true),
+            (r#"asm!(concat!($prefix, "[{0}]")); operation!("lock inc ")"#, true),
             (r#"asm!(concat!("mov ", "eax, [{0}]"), "lock; xadd [{0}], eax", in(reg) word)"#, true),
         ] {
-            assert_eq!(has_atomic_assembly(source), expected, "{source}");
+            assert_eq!(!atomic_assembly(source).is_empty(), expected, "{source}");
         }
+        assert_eq!(atomic_assembly("asm!(\"nop\");\nasm!(\n\"mfence\"\n);\n"), [2..=4]);
     }
 }

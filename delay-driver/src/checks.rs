@@ -32,7 +32,8 @@ const NODES_WITHOUT_FAULTS: &str = "its nodes had no random faults; allow some w
 const CHILDREN: &str = "child processes ran for real, so the races inside them were not explored";
 const FILES_STAY: &str =
     "its changes outside TMPDIR and the workspace were not reset, so a race to create those files can be missed";
-const OTHER_ALLOCATOR: &str = "the test has an allocator of its own; use the system's allocator in tests";
+const OTHER_ALLOCATOR: &str = "heap memory was not checked, because the test has an allocator of its own; \
+                               use the system's allocator in tests";
 const ASSUMES_SEQ_CST: &str =
     "a pass assumes that there are no data races, and treats all atomics as SeqCst; --check-memory checks both";
 const POISONS: &str = "freed memory was poisoned, and a second free would have failed";
@@ -205,7 +206,6 @@ impl Account<'_> {
         let is_asked =
             memory_obstacle.is_some() || self.survey.without_known_risks(&self.survey.requested).checks_memory();
         let why = match memory_obstacle {
-            _ if first.has(Fact::HasOtherAllocator) => OTHER_ALLOCATOR,
             Some(why) => why,
             None if memory.iter().all(|searched| searched.schedules() == 0) => "the time ran out (see --budget)",
             None => NO_ACCESSES,
@@ -220,6 +220,12 @@ impl Account<'_> {
         let assumption = if *has_unsafe || first.has(Fact::HasWeakAtomics) { Remark::Note } else { Remark::Detail };
         let mut remarks = vec![if freed == NO_POISON { assumption } else { Remark::Detail }(freed.to_owned())];
         remarks.extend((!requested.checks_memory() && !is_asked).then(|| assumption(ASSUMES_SEQ_CST.to_owned())));
+        remarks.extend((is_asked && freed == NO_POISON).then(|| Remark::Open(OTHER_ALLOCATOR.to_owned())));
+        remarks.extend(memory.iter().find_map(|searched| searched.assembly.as_ref()).map(|place| {
+            Remark::Open(format!(
+                "the checks of memory stopped at the atomic operation in assembly at {place}; use std's atomics there in tests"
+            ))
+        }));
         if let Some(claim) = memory_claim(memory).filter(|_| done > 0) {
             remarks.extend([Remark::Detail(format!("{claim} further schedules")), Remark::Claim(claim)]);
         }

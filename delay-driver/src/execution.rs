@@ -10,7 +10,7 @@ use delay_sim::{
     scenario::{Call, Callable, Source},
     wire::{
         Activity, Addresses, Candidate, Culprit, End, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits,
-        MILLISECOND, Reply, Schedule, Settings, Suspect, Taken, Totals,
+        MILLISECOND, Reply, Schedule, Settings, Suspect, Switch, Taken, Totals,
     },
 };
 use std::{
@@ -47,7 +47,7 @@ pub enum Failure {
     Signal(i32),
     /// It has used freed memory, or has freed memory twice.
     FreedMemory,
-    /// It has had a data race, and has otherwise passed.
+    /// The execution has had a data race, and no other failure.
     DataRace,
     /// A task has panicked, and nobody has awaited it.
     UnjoinedPanic,
@@ -226,6 +226,16 @@ impl Execution {
         self.ended_by(End::FreedMemory).or(self.facts.get(&Fact::DataRace).map(String::as_str))?.parse().ok()
     }
 
+    /// The store that its first stale read has missed.
+    pub(crate) fn missed_store(&self) -> Option<Culprit> {
+        self.list(Fact::ReadsStale).next()
+    }
+
+    /// A `schedule` with this execution's failure, without what follows that failure if it is a data race.
+    pub(crate) fn up_to_failure(&self, schedule: Schedule) -> Schedule {
+        if self.failure() == Some(Failure::DataRace) { schedule.with(Switch::EndsAtRace) } else { schedule }
+    }
+
     /// The code addresses of the first few panics.
     pub fn panics(&self) -> Vec<u32> {
         self.facts.get(&Fact::Panic).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0
@@ -335,6 +345,14 @@ impl Execution {
 
     /// The verdict before any excuse. `passing` is the size of a passing execution of the same test, if one is known.
     pub(crate) fn judge(&self, limits: Limits, passing: Option<Totals>) -> Outcome {
+        match self.judge_end(limits, passing) {
+            // The race has happened, whatever has become of the execution afterwards.
+            Outcome::Passed | Outcome::Unknown(_) if self.has(Fact::DataRace) => Outcome::Failed(Failure::DataRace),
+            outcome => outcome,
+        }
+    }
+
+    fn judge_end(&self, limits: Limits, passing: Option<Totals>) -> Outcome {
         let too_long = || Outcome::Unknown("it takes more steps than --max-steps allows".to_owned());
         Outcome::Failed(match (self.end, self.status & SIGNAL_MASK) {
             (End::TimedOut, _) => {
@@ -354,7 +372,6 @@ impl Execution {
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
             (End::Deadlock, _) => Failure::Deadlock,
             (End::Cut, _) if self.is_endless(passing) => Failure::Endless,
-            _ if self.has(Fact::DataRace) => Failure::DataRace,
             (End::Cut, _) => return too_long(),
             _ => return Outcome::Passed,
         })

@@ -114,7 +114,7 @@ impl Driver {
         limits: Limits,
     ) -> io::Result<Option<Execution>> {
         let limits = Limits { is_narrated: true, pace: limits.pace, ..self.budget.limits(Duration::MAX) };
-        let schedule = failed.resolved(schedule);
+        let schedule = failed.up_to_failure(failed.resolved(schedule));
         let mut narrated = self.execute(&schedule, limits)?;
         self.judge_race(&schedule, &mut narrated)?;
         Ok((narrated.outcome == failed.outcome).then_some(narrated))

@@ -12,7 +12,7 @@ use crate::{
     strategies::Sampler,
 };
 use delay_formats::numbers::count;
-use delay_sim::wire::{End, Limits, Schedule, Settings};
+use delay_sim::wire::{End, Fact, Limits, Schedule, Settings};
 use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
 /// One in this many schedules runs twice, to notice a nondeterministic test. The second schedule is the first of those.
@@ -50,6 +50,8 @@ pub struct Searched {
     pub(crate) is_unfinished: bool,
     /// How many plain accesses the checks of memory have seen in its executions.
     pub(crate) checked_accesses: u64,
+    /// The place of the assembly at which those checks have stopped in some execution.
+    pub(crate) assembly: Option<String>,
     /// The real time of its schedules.
     time: Duration,
 }
@@ -62,6 +64,7 @@ impl Searched {
             unknown: BTreeSet::new(),
             is_unfinished: false,
             checked_accesses: 0,
+            assembly: None,
             time: Duration::ZERO,
         }
     }
@@ -188,6 +191,7 @@ fn search(
         if overtime == Overtime::ForBaseline {
             driver.faults.add(&execution);
             searched.checked_accesses += execution.checked_accesses();
+            searched.assembly = execution.facts.get(&Fact::RunsAssembly).cloned().or(searched.assembly.take());
         }
         if is_wanted(driver, &requested, &execution)? {
             searched.found = Some((execution.resolved(&requested), execution));

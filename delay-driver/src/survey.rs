@@ -5,11 +5,12 @@
 
 use crate::{
     driver::Driver,
-    execution::{Execution, Failure},
+    execution::{Execution, Failure, Outcome},
     minimise::{Finding, Unconfirmed, confirm},
     random_incidents::Incidents,
     risk::{Risk, Search},
-    search::Searched,
+    search::{Searched, find_execution},
+    shares::Work,
     strategies::Sampler,
 };
 use delay_formats::protocol::Pairs;
@@ -23,6 +24,10 @@ use std::{
 /// A task's panic counts as intended if this many schedules without delays have it too.
 const INTENDED_PANIC_SEEDS: u64 = 8;
 
+/// In a test that is too long to explore, the check for data races runs this many schedules, each with this many steps.
+const EARLY_SCHEDULES: u64 = 50;
+const EARLY_STEPS: u32 = 100_000;
+
 /// Why the exploration of a test ends before its searches do.
 #[derive(Debug)]
 pub enum Stop {
@@ -34,6 +39,8 @@ pub enum Stop {
     DefaultFailsLater(Rc<Execution>),
     /// The default schedule does not pass. The cause may be the test, or something that is not simulated.
     DefaultDoesNotPass(Box<Schedule>, Rc<Execution>),
+    /// The default schedule has no verdict for this reason, such as its length. A data race has happened before that.
+    RacesEarly(Box<Finding>, String),
     /// The default schedule passes with virtual sleeps, and fails like this with real ones.
     FailsInRealTime(Box<Schedule>, Rc<Execution>),
     /// The default schedule has run out of time in a first pass, and the second pass may have more.
@@ -177,6 +184,11 @@ impl Survey {
             {
                 return Err(Stop::Postponed);
             }
+            if let Outcome::Unknown(why) = &first.outcome
+                && let Some(finding) = survey.find_early_race(driver, &first)?
+            {
+                return Err(Stop::RacesEarly(Box::new(finding), why.clone()));
+            }
             let fails_by_itself = matches!(first.failure(), Some(Failure::Test | Failure::Signal(_)));
             let mut passes_with = |switch| -> io::Result<bool> {
                 let is_worth_trying =
@@ -198,6 +210,27 @@ impl Survey {
             }
             survey.classify(driver, &default, &first, "found in the first schedule")?;
         }
+    }
+
+    /// Searches the start of a test for a data race, if the user has asked for that check and the `first` execution has hit a limit.
+    /// Stress tests repeat one round many times, so a race tends to show early.
+    fn find_early_race(&mut self, driver: &mut Driver, first: &Execution) -> Result<Option<Finding>, Stop> {
+        let is_too_long = matches!(first.end, End::Cut | End::TimedOut | End::OutOfMemory);
+        if !is_too_long || !self.requested.has(Switch::DataRaces) || first.has(Fact::OutsideWork) {
+            return Ok(None);
+        }
+        let (before, time) = (driver.budget.max_steps, driver.time_for(Work::Triage));
+        driver.budget.max_steps = before.min(EARLY_STEPS);
+        let sampler =
+            Sampler::new(Risk::only(&[Risk::DataRace], &self.requested.with(Switch::AsWritten)), &driver.budget);
+        let searched =
+            find_execution(driver, sampler, EARLY_SCHEDULES, time, |it| it.failure() == Some(Failure::DataRace))?;
+        if let Some((schedule, execution)) = &searched.found {
+            self.classify(driver, schedule, execution, &searched.found_after())?;
+            return Ok(self.risks.pop());
+        }
+        driver.budget.max_steps = before;
+        Ok(None)
     }
 
     /// Runs the default schedule of a test with a server or a child process once more. No search would notice what the test has left in
@@ -263,10 +296,9 @@ impl Survey {
         applies.then(|| Risk::only(&[Risk::Yields], &self.requested.with(Switch::AsWritten)))
     }
 
-    /// The settings of the search for data races and with stale reads, if the user has asked for that and it can be trusted.
+    /// The settings of the search for data races and with stale reads, if the user has asked for that.
     pub(crate) fn memory_settings(&self) -> Option<Settings> {
-        let applies = self.requested.checks_memory() && !self.first.has(Fact::HasOtherAllocator);
-        applies.then(|| Risk::only(&Risk::MEMORY, &self.requested))
+        self.requested.checks_memory().then(|| Risk::only(&Risk::MEMORY, &self.requested))
     }
 
     /// `settings` without one risk of each finding so far. That is the risk that the user would accept, unless it is denied.

@@ -13,7 +13,7 @@ use crate::{
 use cargo_metadata::Target;
 use delay_binaries::{code_map, files::has_libtest, hooks, own_code::OwnCrate, sometimes, sources::Sources};
 use delay_formats::protocol::{Kind, TestRecord};
-use delay_sim::wire::FUNCTIONS_EXTENSION;
+use delay_sim::wire::{ASSEMBLY_EXTENSION, FUNCTIONS_EXTENSION};
 use std::{ffi::OsString, fs, sync::Arc};
 
 /// Builds the `packages` for the simulator and returns their ordinary tests.
@@ -84,11 +84,9 @@ fn tests_of(
     let sources = Sources::read(binary.path.as_std_path(), &functions).map_err(unreadable)?;
     let krate = binary.crate_name();
     let own = sources.own_code(&own_crates(workspace, binary, krate, &built.libraries));
-    let memory_obstacle = match &built.memory_hooks {
-        Some(Ok(())) => sources.find_assembly(&own, workspace.root().as_str()),
-        Some(Err(why)) => Some(why.clone()),
-        None => None,
-    };
+    let memory_obstacle = built.memory_hooks.clone().and_then(Result::err);
+    let assembly = (built.memory_hooks == Some(Ok(()))).then(|| sources.atomic_assembly(workspace.root().as_str()));
+    write(&map.with_extension(ASSEMBLY_EXTENSION), assembly.unwrap_or_default().as_bytes()).map_err(unreadable)?;
     let (owners, short_names) = code_map::map(&functions, &own);
     write(&map, &owners).map_err(unreadable)?;
     write(&map.with_extension(FUNCTIONS_EXTENSION), short_names.as_bytes()).map_err(unreadable)?;

@@ -126,6 +126,18 @@ fn passes_with_a_maximum() {
     assert_eq!(highest.into_inner(), 2);
 }
 
+/// rustc loads the payload of the option along with its tag, and discards the payload.
+#[test]
+fn passes_matching_an_option() {
+    let (shared, lock) = (Some(Shared::default()), RwLock::new(()));
+    on_two_threads(|_| {
+        if let Some(shared) = &shared {
+            let _guard = lock.write();
+            shared.increment();
+        }
+    });
+}
+
 /// `cargo test` passes, because glibc overwrites only the start of a freed block.
 #[test]
 fn fails_in_every_schedule() {

@@ -109,7 +109,7 @@ pub fn confirm(
     failure: &Execution,
     origin: &str,
 ) -> io::Result<Result<Finding, Unconfirmed>> {
-    let now = driver.runner.elapsed();
+    let (now, schedule) = (driver.runner.elapsed(), &failure.up_to_failure(schedule.clone()));
     let mut minimiser = Minimiser {
         search_deadline: now.saturating_add(driver.time_for(Work::Minimising).max(SEARCH_TIME_MIN)),
         deadline: now.saturating_add(driver.time_left()).saturating_add(OVERTIME),

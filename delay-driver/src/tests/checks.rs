@@ -55,6 +55,7 @@ fn the_checks_of_memory_count_only_if_executions_have_reported_accesses() {
     for (fact, obstacle, cause) in [
         (Fact::HasOrders, None, "no plain access has reached the checks"),
         (Fact::HasOtherAllocator, None, "an allocator of its own"),
+        (Fact::RunsAssembly, None, "in assembly"),
         (Fact::HasOrders, Some("rust-lld is missing"), "rust-lld is missing"),
     ] {
         let mut driver = Driver::new(with_facts(&[&[fact]]), few_samples());
@@ -64,6 +65,6 @@ fn the_checks_of_memory_count_only_if_executions_have_reported_accesses() {
         explore(&mut driver, &mut survey).unwrap();
         survey.memory_obstacle = obstacle.map(str::to_owned);
         let statement = Statement::new(&survey, &driver, None);
-        assert!(statement.doubts[0].contains(cause), "{statement:?}");
+        assert!(statement.doubts.iter().any(|doubt| doubt.contains(cause)), "{statement:?}");
     }
 }

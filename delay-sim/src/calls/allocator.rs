@@ -4,7 +4,7 @@ use crate::{
     memory::{Memory, quarantine::POISON},
     turns::{
         Sim,
-        memory::{end_if_freed, poisons},
+        memory::{poisons, settle},
     },
     wire::Switch,
 };
@@ -33,7 +33,7 @@ unsafe fn checked_range(sim: &mut Sim, block: *mut c_void) -> Range<usize> {
     let bytes = libc::malloc_usable_size(block);
     let begins_with_poison = bytes >= 8 && block.cast::<[u8; 8]>().read_volatile() == [POISON; 8];
     let checked = sim.memory.check_block(sim.scheduler, block.addr(), begins_with_poison);
-    end_if_freed(sim, checked);
+    settle(sim, checked);
     block.expose_provenance()..block.addr() + bytes
 }
 
@@ -43,7 +43,7 @@ unsafe fn checked_range(sim: &mut Sim, block: *mut c_void) -> Range<usize> {
 /// `block` is the result of [`checked_range`], and the program has given it up.
 unsafe fn quarantine(sim: &mut Sim, block: Range<usize>) -> bool {
     let freed = sim.memory.free(sim.scheduler, block.clone());
-    let is_kept = end_if_freed(sim, freed);
+    let is_kept = settle(sim, freed);
     if is_kept && !sim.scheduler.has(Switch::NoPoison) {
         ptr::with_exposed_provenance_mut::<u8>(block.start).write_bytes(POISON, block.len());
     }

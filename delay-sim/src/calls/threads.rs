@@ -52,6 +52,7 @@ fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void) -> *mut c
     // SAFETY: the body of a thread runs at its first turn.
     let mut sim = unsafe { Sim::join(gate) };
     sim.memory.acquire(thread_key(gate));
+    sim.memory.trust(frames::own_stack);
     sim.resume();
     drop(sim);
     // SAFETY: the value is only a number.
@@ -90,6 +91,7 @@ wrap! {
         let thread = sim.scheduler.add_thread(frames::site());
         if thread == BODY {
             if !sim.memory.begin_test(sim.scheduler) { sim.end(End::Unsupported, NO_HOOKS_IN_STD); }
+            sim.memory.trust(frames::image);
             announce_checks(sim.memory);
         }
         sim.memory.release(thread_key(gate));

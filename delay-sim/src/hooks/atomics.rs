@@ -9,7 +9,7 @@ use crate::{
     memory::{Atomic, Operation},
     turns::{
         self, Sim,
-        memory::{end_if_freed, enter_model},
+        memory::{enter_model, settle},
     },
     wire::{Code, Fact, Kind},
 };
@@ -95,7 +95,7 @@ impl Request<'_> {
         let Self { address, bytes, verb, orderings, peek, perform } = self;
         let atomic = Atomic { address, bytes, newest: peek() };
         let checked = sim.memory.check_atomic(sim.scheduler, atomic);
-        end_if_freed(sim, checked);
+        settle(sim, checked);
         if !sim.memory.has_model() {
             perform();
             return None;
@@ -115,7 +115,7 @@ impl Request<'_> {
             None => (Operation::Update(peek()), success),
         };
         let checked = sim.memory.operate(sim.scheduler, atomic, done, call.is_some());
-        end_if_freed(sim, checked);
+        settle(sim, checked);
         stale.map(|(_, value)| value)
     }
 }

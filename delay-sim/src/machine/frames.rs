@@ -1,11 +1,12 @@
 //! Finds who has called an operation, by the frame pointers on the stack.
 
 use super::stack::{return_addresses, return_addresses_from};
-use crate::wire::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, UNSAFE, mix};
+use crate::wire::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE, mix};
 use libc::c_void;
 use std::{
     cell::Cell,
     hint::select_unpredictable,
+    ops::Range,
     ptr,
     sync::{
         OnceLock,
@@ -61,17 +62,25 @@ impl Call {
     }
 }
 
-pub(crate) fn set_map(map: Vec<u8>) {
+/// The addresses of the executable, with its statics.
+pub(crate) fn image() -> Range<usize> {
     /// # Safety
-    /// `info` can be read, and `start` points to a `usize`.
-    unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, start: *mut c_void) -> i32 {
-        *start.cast() = (*info).dlpi_addr as usize;
+    /// `info` and its headers can be read, and `range` points to a `Range<usize>`.
+    unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, range: *mut c_void) -> i32 {
+        let (start, headers) =
+            ((*info).dlpi_addr, std::slice::from_raw_parts((*info).dlpi_phdr, (*info).dlpi_phnum.into()));
+        let length = headers.iter().map(|header| header.p_vaddr + header.p_memsz).max().unwrap_or(0);
+        *range.cast() = start as usize..(start + length) as usize;
         1
     }
-    let mut start = 0_usize;
+    let mut range = 0..0_usize;
     // SAFETY: `first` writes a value of this type. The first object is the executable.
-    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut start).cast()) };
-    MAP.get_or_init(|| (start, map.iter().copied().map(Code::of).collect()));
+    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut range).cast()) };
+    range
+}
+
+pub(crate) fn set_map(map: Vec<u8>) {
+    MAP.get_or_init(|| (image().start, map.iter().copied().map(Code::of).collect()));
     MARKS.get_or_init(|| map);
 }
 
@@ -235,6 +244,16 @@ pub(crate) fn panicking_calls() -> Vec<u32> {
 /// Whether the user's code has itself called the dependency's function that is running.
 pub(crate) fn is_called_by_own_code() -> bool {
     callers().filter(|(_, code)| *code >= Code::Crate).take(2).any(|(_, code)| code == Code::Own)
+}
+
+/// Whether the function that has called the simulator was written in Rust.
+pub(crate) fn is_called_by_rust() -> bool {
+    callers().next().is_some_and(|(address, _)| has_mark(address, RUST))
+}
+
+/// The addresses of this thread's stack.
+pub(crate) fn own_stack() -> Range<usize> {
+    STACK.get().0..STACK.get().1
 }
 
 /// Whether the present call is part of the drop of a value.

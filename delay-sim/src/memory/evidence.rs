@@ -2,10 +2,10 @@
 //!
 //! A stack for every access would cost too much. So an execution that finds a conflict only names the [`Culprit`], and the driver
 //! runs the schedule again. The second execution watches for that access, and records its stack. In this file, *the culprit* is
-//! always that earlier access.
+//! always that earlier access. For a stale read, the culprit is the store that the read has missed.
 
 use super::{
-    clocks::{Clock, Moment, acquires},
+    clocks::{Clock, Moment, Threads, acquires},
     model::{Atomic, Model, Operation},
     shadow::Access,
 };
@@ -57,21 +57,19 @@ fn shown(value: u128) -> String {
     if value <= SHOWN_VALUE_MAX { value.to_string() } else { "a value".to_owned() }
 }
 
-/// An atomic store that comes after the culprit, so that a thread which reads the store could be ordered after the culprit too.
+/// An atomic operation whose ordering is too weak to pass on the order after the culprit. The number is the index of its [`Witness`].
 #[derive(Clone, Copy)]
-struct Carrier {
-    witness: usize,
-    /// The store has a release ordering or follows a release fence, so an acquire load is enough to get that order.
-    is_released: bool,
+enum Weak {
+    Store(usize),
+    /// The second number is the thread, whose next acquire fence makes up for the load's ordering.
+    Load(usize, u32),
 }
 
-/// An atomic store and a load of its value that would prevent the data race, if the store released and the load acquired.
-struct WeakLink {
+/// A chain of atomic stores and loads from the culprit to some thread.
+struct Chain {
+    /// From this moment on, that thread would be ordered after the culprit if the `weak` operations were stronger.
     reader: Moment,
-    /// The index of the store's [`Witness`], if the store does not release.
-    store: Option<usize>,
-    /// The index of the load's [`Witness`], if the load does not acquire.
-    load: Option<usize>,
+    weak: Vec<Weak>,
 }
 
 pub(super) struct Evidence {
@@ -80,17 +78,20 @@ pub(super) struct Evidence {
     witnesses: Vec<Witness>,
     /// The index of the [`Witness`] of the latest access that matches the watched one.
     culprit: Option<usize>,
-    /// The newest store of each word, if that store is a carrier.
-    carriers: Table<usize, Carrier>,
-    links: Vec<WeakLink>,
+    /// For each word whose newest store continues a chain from the culprit, the weak operations of that chain.
+    carriers: Table<usize, Vec<Weak>>,
+    chains: Vec<Chain>,
+    /// For each thread, the index of the witness of its latest store, and the number of witnesses at its latest `SeqCst` fence.
+    stores: Table<usize, usize>,
+    fences: Table<usize, usize>,
     /// The stores that are shown as missed, each with the process that has missed it.
     missed: BTreeSet<(usize, usize)>,
 }
 
 impl Evidence {
     pub(super) fn new(watched: Culprit, locate: Locate) -> Self {
-        let (witnesses, culprit, carriers, links, missed) = Default::default();
-        Self { locate, watched, witnesses, culprit, carriers, links, missed }
+        let (witnesses, culprit, carriers, chains, stores, fences, missed) = Default::default();
+        Self { locate, watched, witnesses, culprit, carriers, chains, stores, fences, missed }
     }
 
     /// The site and the stack of the present call.
@@ -134,50 +135,113 @@ impl Evidence {
             None => self.culprit = Some(latest),
         }
         self.carriers.clear();
-        self.links.clear();
+        let reader = Moment { thread: self.watched.thread, epoch: self.watched.epoch };
+        self.chains = vec![Chain { reader, weak: Vec::new() }];
     }
 
-    /// Whether the culprit has happened, so that atomic operations may be weak links.
-    pub(super) fn follows_links(&self) -> bool {
+    /// Whether the culprit has happened, so that atomic operations may form a [`Chain`].
+    pub(super) fn follows_chains(&self) -> bool {
         self.culprit.is_some() && self.watched.epoch != 0
     }
 
-    /// Records the atomic operation of this `witness` if it is a [`Carrier`], or if it is the load of a [`WeakLink`]. `atomic` has the
-    /// value after that operation.
+    /// The weak operations of the chain that reaches a thread with this `clock` and needs the fewest changes.
+    fn best_chain(&self, clock: &Clock) -> Option<&Chain> {
+        self.chains.iter().filter(|chain| clock.covers(chain.reader)).min_by_key(|chain| chain.weak.len())
+    }
+
+    /// Extends the chains by the atomic operation of this `witness`, which began at the moment `before`. `atomic` has the value after
+    /// that operation.
     pub(super) fn follow(&mut self, model: &mut Model, atomic: Atomic, witness: usize, before: Moment) {
         let Action::Atomic(operation, ordering) = self.witnesses[witness].action else { return };
-        let culprit = Moment { thread: self.watched.thread, epoch: self.watched.epoch };
         let (word, threads) = model.word(atomic);
-        if threads.clock().covers(culprit) {
-            if operation.access().writes() {
-                let is_released = word.stores[0].clock.covers(culprit);
-                self.carriers.insert(atomic.address, Carrier { witness, is_released });
-            }
-        } else if matches!(operation, Operation::Store(_)) {
+        if matches!(operation, Operation::Store(_)) {
             self.carriers.remove(&atomic.address);
-        } else if let Some(carrier) = self.carriers.get(&atomic.address) {
-            let store = (!carrier.is_released).then_some(carrier.witness);
-            self.links.push(WeakLink { reader: before, store, load: (!acquires(ordering)).then_some(witness) });
+        }
+        // A stale load has not read the newest store.
+        let carried = self.carriers.get(&atomic.address).filter(|_| !matches!(operation, Operation::Load { age: 1.. }));
+        if let Some(mut weak) = carried.cloned() {
+            weak.extend((!acquires(ordering)).then_some(Weak::Load(witness, before.thread)));
+            if self.best_chain(threads.clock()).is_none_or(|best| weak.len() < best.weak.len()) {
+                self.chains.push(Chain { reader: before, weak });
+            }
+        }
+        if let Some(Chain { reader, weak }) = self.best_chain(threads.clock()).filter(|_| operation.access().writes()) {
+            let store = (!word.stores[0].clock.covers(*reader)).then_some(Weak::Store(witness));
+            let weak: Vec<Weak> = weak.iter().copied().chain(store).collect();
+            // An update passes on what the store before it has carried.
+            if self.carriers.get(&atomic.address).is_none_or(|earlier| weak.len() < earlier.len()) {
+                self.carriers.insert(atomic.address, weak);
+            }
         }
     }
 
-    /// Adds the culprit to the events. Of the weak links between the culprit and a thread with this `clock`, also adds the first one that
-    /// needs the fewest changes.
+    pub(super) fn note_store(&mut self, thread: u32, witness: usize) {
+        self.stores.insert(thread as usize, witness);
+    }
+
+    pub(super) fn note_fence(&mut self, thread: u32, ordering: Ordering) {
+        for chain in self.chains.iter_mut().filter(|chain| chain.reader.thread == thread && acquires(ordering)) {
+            chain.weak.retain(|weak| !matches!(weak, Weak::Load(_, reader) if *reader == thread));
+        }
+        if ordering == Ordering::SeqCst && !self.witnesses.is_empty() {
+            self.fences.insert(thread as usize, self.witnesses.len());
+        }
+    }
+
+    /// Adds the weak operations of the best chain to a thread with this `clock` to the events. Returns whether there is a chain.
+    fn show_chain(&self, scheduler: &mut Scheduler, clock: &Clock) -> bool {
+        let chain = self.best_chain(clock);
+        for weak in chain.iter().flat_map(|chain| &chain.weak) {
+            match *weak {
+                Weak::Store(store) => self.show(scheduler, store, Kind::WeakOrdering, ", which does not release"),
+                Weak::Load(load, _) => self.show(scheduler, load, Kind::WeakOrdering, ", which does not acquire"),
+            }
+        }
+        chain.is_some()
+    }
+
+    /// Adds the culprit to the events, and the orderings that would have put it before a thread with this `clock`.
     pub(super) fn show_culprit(&self, scheduler: &mut Scheduler, clock: Option<&Clock>) {
         let Some(culprit) = self.culprit else { return };
         self.show(scheduler, culprit, Kind::Conflict, "");
-        let links = self.links.iter().filter(|link| clock.is_some_and(|clock| clock.covers(link.reader)));
-        let Some(link) = links.min_by_key(|link| link.store.is_some() && link.load.is_some()) else { return };
-        for (witness, remark) in [(link.store, ", which does not release"), (link.load, ", which does not acquire")] {
-            witness.inspect(|witness| self.show(scheduler, *witness, Kind::WeakOrdering, remark));
-        }
+        clock.inspect(|clock| _ = self.show_chain(scheduler, clock));
     }
 
     /// Adds the store of this `witness` to the events, as one that the running process has missed.
     pub(super) fn show_missed(&mut self, scheduler: &mut Scheduler, witness: usize) {
         if self.missed.insert((witness, scheduler.current)) {
-            let remark = format!(", which {} misses", scheduler.me().name);
-            self.show(scheduler, witness, Kind::MissedStore, &remark);
+            // The ordering is left out, because the store may be correct.
+            let Witness { position, entry, action } = &self.witnesses[witness];
+            let Action::Atomic(Operation::Store(value) | Operation::Update(value), _) = *action else { return };
+            let text = format!("stores {}, which {} misses", shown(value), scheduler.me().name);
+            scheduler.history.log.evidence.push((*position, Entry { kind: Kind::MissedStore, ..*entry }, text));
+        }
+    }
+
+    /// Adds the orderings that let a load of the running thread miss the culprit, which is the witness `store` of the thread `writer`.
+    ///
+    /// Without a chain from that store, only `SeqCst` can order the two. Each side needs that ordering itself, or a fence between its
+    /// own store and load.
+    pub(super) fn explain_stale_read(
+        &mut self,
+        scheduler: &mut Scheduler,
+        threads: &Threads,
+        (store, writer): (usize, u32),
+        ordering: Ordering,
+    ) {
+        if self.show_chain(scheduler, threads.clock()) {
+            return;
+        }
+        let load = self.witness(scheduler, self.watched.address, Action::Atomic(Operation::Load { age: 1 }, ordering));
+        let reader = threads.now().thread as usize;
+        let own_store = self.stores.get(&reader).copied().unwrap_or(0);
+        for (witness, thread, since, side) in
+            [(store, writer as usize, store, "after"), (load, reader, own_store, "before")]
+        {
+            let is_seq_cst = matches!(self.witnesses[witness].action, Action::Atomic(_, Ordering::SeqCst));
+            if !is_seq_cst && self.fences.get(&thread).is_none_or(|fence| *fence <= since) {
+                self.show(scheduler, witness, Kind::WeakOrdering, &format!(", and has no SeqCst fence {side} that"));
+            }
         }
     }
 }

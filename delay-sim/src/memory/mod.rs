@@ -62,6 +62,11 @@ pub(crate) struct Memory {
     /// How many plain reads and writes the model has seen.
     accesses: u64,
     has_hooks_in_std: bool,
+    /// The first data race has happened, and [`Self::take_new_race`] has not returned it yet.
+    has_new_race: bool,
+    /// Set if the program has an allocator of its own, whose reuse of a block would look like a data race. Only these ranges are then
+    /// checked: the statics and the stacks.
+    trusted: Option<Vec<Range<usize>>>,
 }
 
 impl Memory {
@@ -77,6 +82,8 @@ impl Memory {
             frees: 0,
             accesses: 0,
             has_hooks_in_std: false,
+            has_new_race: false,
+            trusted: None,
         };
         memory.switch_to(thread);
         memory
@@ -86,9 +93,32 @@ impl Memory {
     pub(crate) fn begin_test(&mut self, scheduler: &mut Scheduler) -> bool {
         if self.quarantine.is_some() && self.frees < FREES_OF_LIBTEST_MIN {
             scheduler.facts.learn(Fact::HasOtherAllocator, "");
-            (self.model, self.quarantine) = (None, None);
+            (self.trusted, self.quarantine) = (Some(Vec::new()), None);
+        }
+        if scheduler.facts.has(Fact::RunsAssembly) {
+            self.stop_model();
         }
         self.model.is_none() || self.has_hooks_in_std
+    }
+
+    /// Stops checking for data races and trying stale reads.
+    pub(crate) fn stop_model(&mut self) {
+        self.model = None;
+    }
+
+    /// Says that no allocator hands out the memory in this `range`.
+    pub(crate) fn trust(&mut self, range: fn() -> Range<usize>) {
+        self.trusted.iter_mut().for_each(|trusted| trusted.push(range()));
+    }
+
+    fn is_trusted(&self, address: usize) -> bool {
+        self.trusted.as_ref().is_none_or(|trusted| trusted.iter().any(|range| range.contains(&address)))
+    }
+
+    /// Returns true once, as soon as the first data race is certain. [`Self::before_compare_exchange`] may still withdraw a racing read.
+    #[inline]
+    pub(crate) fn take_new_race(&mut self) -> bool {
+        self.has_new_race && !matches!(self.latest, Latest::Read(_, true)) && std::mem::take(&mut self.has_new_race)
     }
 
     /// Whether this execution checks for data races or tries stale reads.
@@ -148,6 +178,9 @@ impl Memory {
 
     pub(crate) fn fence(&mut self, ordering: Ordering) {
         self.with_threads(|threads| threads.fence(ordering));
+        if let Some(model) = &self.model {
+            self.evidence.note_fence(model.threads.now().thread, ordering);
+        }
     }
 
     pub(crate) fn fence_everywhere(&mut self) {
@@ -196,6 +229,7 @@ impl Memory {
         if address == range.start {
             model.shadow.forget_read(range, model.threads.now());
             if is_reported {
+                self.has_new_race = false;
                 scheduler.facts.forget(Fact::DataRace);
                 scheduler.history.log.evidence.retain(|(_, entry, _)| entry.kind == Kind::MissedStore);
             }
@@ -211,8 +245,9 @@ impl Memory {
         atomic: Atomic,
         (ordering, expects): (Ordering, Option<u128>),
     ) -> Option<(usize, u128)> {
-        let model =
-            self.model.as_mut().filter(|_| scheduler.has(Switch::StaleReads) && scheduler.history.log.is_open)?;
+        let applies =
+            scheduler.has(Switch::StaleReads) && scheduler.history.log.is_open && self.is_trusted(atomic.address);
+        let model = self.model.as_mut().filter(|_| applies)?;
         model.clock_jumps = scheduler.clock.jumps;
         let (word, threads) = model.word(atomic);
         let mut ages = word.stale_ages(threads, ordering);
@@ -221,10 +256,16 @@ impl Memory {
         let relevance = if site.is_direct() { Relevance::Baseline } else { Relevance::Dependency };
         let age = ages[scheduler.choose_with_relevance(site, outcomes, Some(relevance)).checked_sub(1)? as usize];
         scheduler.history.set_effect(Effect::StaleRead);
-        scheduler.facts.learn(Fact::ReadsStale, "");
-        if let Some(missed) = word.stores[age - 1].witness {
-            self.evidence.show_missed(scheduler, missed);
+        let missed = &word.stores[age - 1];
+        let Moment { thread, epoch } = missed.moment();
+        let culprit = Culprit { address: atomic.address, thread, epoch, writes: true };
+        if let Some(store) = missed.witness {
+            self.evidence.show_missed(scheduler, store);
+            if culprit == scheduler.limits.watched && !scheduler.facts.has(Fact::ReadsStale) {
+                self.evidence.explain_stale_read(scheduler, threads, (store, thread), ordering);
+            }
         }
+        scheduler.facts.learn(Fact::ReadsStale, &culprit.to_string());
         Some((age, word.stores[age].value))
     }
 
@@ -249,14 +290,15 @@ impl Memory {
         }
         // Witnesses share the limit of the log, whose events they are shown among.
         let is_logged = scheduler.limits.is_narrated && scheduler.history.log.has_room();
-        let is_needed = is_bare && (operation.access().writes() || self.evidence.follows_links());
+        let is_needed = is_bare && (operation.access().writes() || self.evidence.follows_chains());
         if let Some(model) = self.model.as_mut().filter(|_| is_needed && is_logged) {
             let (witness, mut after) = (self.evidence.witness(scheduler, atomic.address, action), atomic);
             if let Operation::Store(value) | Operation::Update(value) = operation {
                 after.newest = value;
                 model.word(after).0.stores[0].witness = Some(witness);
+                self.evidence.note_store(now.thread, witness);
             }
-            if self.evidence.follows_links() {
+            if self.evidence.follows_chains() {
                 self.evidence.follow(model, after, witness, now);
             }
         }
@@ -333,10 +375,14 @@ impl Memory {
             };
             return Err(self.use_after_free(scheduler, address, text));
         }
-        // The simulator replaces parts of tokio's runtime, so the accesses of that runtime lack some of their real orderings.
-        if !scheduler.has(Switch::DataRaces) || scheduler.facts.has(Fact::DataRace) || !self.evidence.is_in_program() {
+        if !scheduler.has(Switch::DataRaces) || scheduler.facts.has(Fact::DataRace) || !self.is_trusted(address) {
             return Ok(false);
         }
+        // The simulator replaces parts of tokio's runtime, so the accesses of that runtime lack some of their real orderings.
+        if !self.evidence.is_in_program() {
+            return Ok(false);
+        }
+        self.has_new_race = true;
         scheduler.facts.set(Fact::DataRace, Culprit { address, thread, epoch, writes: access.writes() }.to_string());
         if scheduler.limits.watched.epoch != 0 {
             self.evidence.show_culprit(scheduler, self.model.as_ref().map(|model| model.threads.clock()));

@@ -34,6 +34,11 @@ pub(super) struct Store {
 }
 
 impl Store {
+    /// When the store was made. For the initial value of a word, this is when it was first read.
+    pub(super) fn moment(&self) -> Moment {
+        self.uses.first().copied().unwrap_or_default()
+    }
+
     fn remember_use(&mut self, threads: &mut Threads, ordering: Ordering) {
         let now = threads.now();
         if self.uses.iter().all(|earlier| earlier.thread != now.thread) {

@@ -7,6 +7,7 @@
 #![expect(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "libc mixes signed and unsigned sizes")]
 
 pub(crate) mod address;
+pub(crate) mod assembly;
 pub(crate) mod descriptor;
 pub(crate) mod driver;
 pub(crate) mod epochs;

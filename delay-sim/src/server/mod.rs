@@ -17,10 +17,10 @@ use crate::{
     history::labels::Functions,
     machine::{frames, gates, heap, processors, snapshot},
     places::{PLACES_ENV, Places},
-    real::{driver, guard},
+    real::{assembly, driver, guard},
     scheduler::Scheduler,
     turns::Sim,
-    wire::{End, FUNCTIONS_EXTENSION, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
+    wire::{ASSEMBLY_EXTENSION, End, FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
 };
 use libc::c_char;
 use runner::Server;
@@ -149,6 +149,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     }));
     // std does this before `main`. A runner that has changed its signals is not used again.
     libc::signal(libc::SIGPIPE, libc::SIG_IGN);
+    assembly::read(&fs::read_to_string(Path::new(map).with_extension(ASSEMBLY_EXTENSION)).unwrap_or_default());
     profile::prepare();
     wrap::find_all();
     frames::remember_main_stack();
@@ -179,7 +180,7 @@ fn next_request(&Server { requests, board, .. }: &Server) -> io::Result<(Schedul
 
 /// # Safety
 /// The program has not begun to run, so nothing else owns the standard output and error, which this replaces.
-unsafe fn begin(scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
+unsafe fn begin(mut scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
     let (output, access) =
         (scheduler.limits.is_narrated.then(|| File::options().write(true).open(output)).transpose()?, access());
     for fd in [libc::STDOUT_FILENO, libc::STDERR_FILENO] {
@@ -195,6 +196,10 @@ unsafe fn begin(scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
     }
     if scheduler.limits.keeps_start {
         snapshot::use_huge_pages();
+    }
+    if assembly::set_traps(scheduler.schedule.settings.checks_memory()).is_err() {
+        // Without traps, any of those instructions may run.
+        scheduler.facts.learn(Fact::RunsAssembly, assembly::place(None).unwrap_or_default());
     }
     drop(output);
     guard::enter_copy()?;

@@ -1,11 +1,11 @@
-//! The handler of the signals that end an execution, and of the trap that simulates the processor's counter.
+//! The handler of the signals that end an execution, and of the traps for the processor's counter and for assembly.
 
 use crate::{
     machine::frames,
     memory::{self, quarantine::POISON},
-    real::driver,
+    real::{assembly, driver},
     scheduler::node_clock::NodeClock,
-    turns::Sim,
+    turns::{Sim, memory::announce_checks},
     wire::{Fact, Rule},
 };
 use std::{mem, ptr};
@@ -113,6 +113,16 @@ pub(super) fn catch() {
 /// the signal has interrupted the program and not the simulator, whose state and heap are then consistent.
 unsafe extern "C" fn handle(signal: i32, info: *mut libc::siginfo_t, context: *mut libc::ucontext_t) {
     if signal == libc::SIGSEGV && (*info).si_code == libc::SI_KERNEL && answer_counter(&mut *context) {
+        return;
+    }
+    if let Some(place) = assembly::place(Some((*info).si_addr().addr())).filter(|_| signal == libc::SIGILL)
+        && assembly::set_traps(false).is_ok()
+    {
+        if let Some(sim) = Sim::enter() {
+            sim.scheduler.facts.learn(Fact::RunsAssembly, place);
+            sim.memory.stop_model();
+            announce_checks(sim.memory);
+        }
         return;
     }
     let is_overflow = signal != libc::SIGABRT && frames::is_guard((*info).si_addr().addr());

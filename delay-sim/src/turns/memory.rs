@@ -4,7 +4,8 @@ use super::Sim;
 use crate::{
     machine::gates::Gate,
     memory::{Memory, UseAfterFree},
-    wire::End,
+    real::driver,
+    wire::{End, Fact, Switch},
 };
 use std::{
     ptr,
@@ -27,10 +28,16 @@ pub(crate) fn poisons() -> bool {
     POISONS.load(Relaxed)
 }
 
-/// Like [`Sim::enter`], but returns `None` at once unless this execution checks for data races or tries stale reads.
+/// Whether the present execution checks for data races or tries stale reads.
+#[inline]
+pub(crate) fn has_model() -> bool {
+    HAS_MODEL.load(Relaxed)
+}
+
+/// Like [`Sim::enter`], but returns `None` at once unless the execution [`has_model`].
 #[inline]
 pub(crate) fn enter_model() -> Option<Sim> {
-    if HAS_MODEL.load(Relaxed) { Sim::enter() } else { None }
+    if has_model() { Sim::enter() } else { None }
 }
 
 /// The key by which the checks know the thread of this `gate`.
@@ -38,8 +45,15 @@ pub(crate) fn thread_key(gate: &Gate) -> usize {
     ptr::from_ref(gate).addr()
 }
 
-/// Ends the execution if a check has found a use of freed memory.
+/// Acts on what a check has found. A use of freed memory ends the execution. A data race is sent to cargo-delay at once, because the
+/// execution may later be killed at a limit.
 #[inline]
-pub(crate) fn end_if_freed<T>(sim: &mut Sim, checked: Result<T, UseAfterFree>) -> T {
+pub(crate) fn settle<T>(sim: &mut Sim, checked: Result<T, UseAfterFree>) -> T {
+    if sim.memory.take_new_race() {
+        driver::tell(Fact::DataRace, sim.scheduler.facts.text(Fact::DataRace));
+        if sim.scheduler.has(Switch::EndsAtRace) {
+            sim.end(End::Exit, "");
+        }
+    }
     checked.unwrap_or_else(|UseAfterFree(culprit)| sim.end(End::FreedMemory, &culprit.to_string()))
 }

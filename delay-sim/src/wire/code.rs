@@ -15,6 +15,9 @@ pub const ATOMIC: u8 = 0x40;
 /// This bit marks the code that may belong to an unsafe abstraction: all dependencies, and the workspace if it has `unsafe` code.
 pub const UNSAFE: u8 = 0x20;
 
+/// This bit marks the code that was written in Rust, and not in C.
+pub const RUST: u8 = 0x10;
+
 /// Whose code a function is. Of a type and a trait, the later variant wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Code {
@@ -57,7 +60,7 @@ impl Code {
 
     /// Reads a byte of the file of [`MAP_ENV`](super::MAP_ENV).
     pub fn of(byte: u8) -> Self {
-        Self::ALL[usize::from(byte & !(HOUSEKEEPING | ATOMIC | UNSAFE))]
+        Self::ALL[usize::from(byte & !(HOUSEKEEPING | ATOMIC | UNSAFE | RUST))]
     }
 }
 

@@ -118,11 +118,14 @@ named! {
         DataRace = "data-race",
         /// With the number of plain accesses that the checks of memory have seen, if there were any.
         CheckedAccesses = "checked-accesses",
-        /// An atomic load has returned an older value than the newest one.
+        /// The checks of memory have stopped at an atomic operation in assembly. The text is its file and line.
+        RunsAssembly = "runs-assembly",
+        /// An atomic load has returned an older value than the newest one. The text is the [`Culprit`](super::Culprit) for the first
+        /// store that a load has missed.
         ReadsStale = "reads-stale",
         /// The workspace's code has used an atomic with another ordering than `SeqCst`, beside other threads or tasks.
         HasWeakAtomics = "has-weak-atomics",
-        /// The program does not get its memory from `malloc`, so all checks of memory are off.
+        /// The program does not get its memory from `malloc`, so only its statics and stacks can be checked.
         HasOtherAllocator = "has-other-allocator",
         /// With an [`Evaluation`] and a tab for each `sometimes!` line that it has evaluated.
         Conditions = "conditions",

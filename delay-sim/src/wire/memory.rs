@@ -3,7 +3,8 @@
 use crate::text::record;
 
 record! {
-    /// The first access of a data race, or the call that freed memory which is later used. It is the same in each run of one schedule.
+    /// The first access of a data race, the store that a stale read has missed, or the call that freed memory which is later used. The
+    /// value is the same in each run of one schedule.
     #[derive(Copy, Default)]
     Culprit ':' {
         /// One byte that both accesses touch, or 0 if there is no culprit.

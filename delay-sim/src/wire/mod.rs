@@ -18,7 +18,7 @@ mod settings;
 mod stream;
 mod timeline;
 
-pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, Site, UNSAFE};
+pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE};
 pub use control::{Control, Script};
 pub use end::End;
 pub use facts::{AllowedFault, Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
@@ -44,6 +44,9 @@ pub const NODES_ENV: &str = "CARGO_DELAY_SIM_NODES";
 
 /// The extension of the file beside the map that names functions: a line `START NAME` for each, in the order of addresses.
 pub const FUNCTIONS_EXTENSION: &str = "functions";
+
+/// The extension of the file beside the map that lists atomic operations in assembly: a line `OFFSET PLACE` for each instruction.
+pub const ASSEMBLY_EXTENSION: &str = "assembly";
 
 /// Names the file for what an execution prints.
 pub const OUTPUT_ENV: &str = "CARGO_DELAY_SIM_OUTPUT";

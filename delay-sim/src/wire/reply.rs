@@ -103,7 +103,7 @@ named! {
         Fatal = "fatal",
         /// One of the two accesses of a data race, or the call that freed memory which is later used.
         Conflict = "conflict",
-        /// An atomic operation that would prevent the data race if it had a stronger ordering.
+        /// An atomic operation that would prevent the data race or the stale read if it had a stronger ordering.
         WeakOrdering = "weak-ordering",
         /// The store that a stale read has missed.
         MissedStore = "missed-store",

@@ -89,6 +89,8 @@ named! {
         DataRaces = "data-races",
         /// An atomic load may return an older value, where its ordering allows that. This needs the same build.
         StaleReads = "stale-reads",
+        /// The execution ends at its first data race, so that a report of a long test needs only the events up to that race.
+        EndsAtRace = "ends-at-race",
         /// Freed memory keeps its bytes while it is in quarantine. A test that passes only with this switch reads freed memory.
         NoPoison = "no-poison",
         /// Freed memory goes back to the allocator at once, for a test that relies on the addresses that the allocator returns.

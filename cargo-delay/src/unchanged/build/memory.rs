@@ -4,6 +4,9 @@
 //! libtest hold LLVM bitcode beside their machine code. The toolchain's own `rust-lld` compiles that bitcode again with the hooks. The
 //! resulting object precedes std in the link, so the linker takes nothing from the original libraries.
 //!
+//! rustc reuses the instances of generic functions that std and its dependencies have compiled, such as `copy_from_slice` for bytes.
+//! Those instances get hooks on their plain accesses in the same object.
+//!
 //! No crate is optimised, whatever its profile says. The optimiser removes accesses, and adds loads that would look like data races.
 
 use crate::build::{
@@ -13,8 +16,9 @@ use crate::build::{
     toolchain::Toolchain,
     wrapper::{is_local, links, write},
 };
-use delay_binaries::{files::bitcode, unsafe_code::PORTABLE_UNDER_MIRI};
+use delay_binaries::files::Rlib;
 use std::{
+    collections::BTreeSet,
     env,
     ffi::OsString,
     fs, io,
@@ -25,13 +29,24 @@ use std::{
 /// The object with hooks, in the directory `build`, which is emptied when the toolchain changes.
 const STD_OBJECT: &str = "hooked-std.o";
 
+/// These packages fence in assembly, except under Miri. They are compiled with `--cfg=miri`, so that the hooks see their fences.
+const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-listener"];
+
+/// The linker sends calls of these functions of libc to the simulator (`delay-sim/src/hooks/plain.rs`).
+const WRAP_BYTE_FUNCTIONS: &str = "-Clink-arg=-Wl,--wrap=memcpy,--wrap=memmove,--wrap=memset,--wrap=memcmp,--wrap=bcmp";
+
+/// Sequence locks race on purpose, with volatile accesses. With this flag, those accesses get hooks of their own.
+const VOLATILE_HOOKS: &str = "-Cllvm-args=-tsan-distinguish-volatile";
+
 /// LLVM's pass hooks plain accesses only in functions that are marked `sanitize_thread`. The mark is added between the two runs of the
-/// pass, so each access gets one hook.
-const PLAIN_HOOKS: [&str; 4] = [
-    "-Cpasses=function(tsan,atomic-expand) forceattrs function(tsan)",
+/// pass, so each access gets one hook. `dce` removes the loads whose values nothing uses: rustc loads the payload of a small enum along
+/// with its tag.
+const PLAIN_HOOKS: [&str; 5] = [
+    "-Cpasses=function(tsan,atomic-expand,dce) forceattrs function(tsan)",
     "-Cllvm-args=-force-attribute=sanitize_thread",
-    "-Cllvm-args=-tsan-distinguish-volatile",
+    VOLATILE_HOOKS,
     ONLY_ATOMICS[0],
+    WRAP_BYTE_FUNCTIONS,
 ];
 
 /// Adds what each crate of this build needs to its `words`: cargo's usual codegen units, and the object of std if the crate is linked.
@@ -62,7 +77,7 @@ pub(super) fn prepare_std(directory: &Path, config: &CargoConfig, toolchain: &To
     if path.exists() {
         return Ok(());
     }
-    let cached = cache::Entry::of("std", (&toolchain.version, &config.target, OPERATIONS, ONLY_ATOMICS));
+    let cached = cache::Entry::of("std", (&toolchain.version, &config.target, OPERATIONS, PLAIN_HOOKS));
     let compile = || compile_std(config).inspect(|object| _ = cached.as_ref().map(|entry| entry.store(object)));
     let object = cached.as_ref().and_then(cache::Entry::load).map_or_else(compile, Ok);
     object
@@ -80,21 +95,28 @@ fn run(command: &mut Command) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// Writes the bitcode of std and libtest in `libraries` to files in `scratch`, and returns those files.
-fn extract_bitcode(libraries: &Path, scratch: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut files = Vec::new();
-    for library in ["libstd-", "libtest-"] {
-        let is_it =
-            |name: &str| name.starts_with(library) && Path::new(name).extension().is_some_and(|it| it == "rlib");
-        let rlib = fs::read_dir(libraries)?.flatten().find(|entry| entry.file_name().to_str().is_some_and(is_it));
-        let rlib = fs::read(rlib.ok_or(io::ErrorKind::NotFound)?.path())?;
-        let modules = bitcode(&rlib).filter(|modules| !modules.is_empty());
-        for module in modules.ok_or_else(|| io::Error::other("its libraries have no bitcode"))? {
-            files.push(scratch.join(format!("{}.bc", files.len())));
-            fs::write(&files[files.len() - 1], module)?;
+/// Writes the bitcode that needs hooks from the rlibs in `libraries` to files in `scratch`. Returns those files, and the symbols of the
+/// generic functions in them.
+fn extract_bitcode(libraries: &Path, scratch: &Path) -> io::Result<(Vec<PathBuf>, Vec<String>)> {
+    let (mut files, mut generics) = (Vec::new(), Vec::new());
+    let paths: BTreeSet<PathBuf> = fs::read_dir(libraries)?.flatten().map(|entry| entry.path()).collect();
+    for path in paths.iter().filter(|path| path.extension().is_some_and(|it| it == "rlib")) {
+        let (contents, name) = (fs::read(path)?, path.file_name().unwrap_or_default().to_string_lossy());
+        let rlib = Rlib::parse(&contents).unwrap_or_default();
+        let has_atomics = name.starts_with("libstd-") || name.starts_with("libtest-");
+        if has_atomics && rlib.modules.is_empty() {
+            return Err(io::Error::other("its libraries have no bitcode"));
+        }
+        // Only macros use `proc_macro`, which is large.
+        if has_atomics || !rlib.generics.is_empty() && !name.starts_with("libproc_macro-") {
+            generics.extend(rlib.generics.into_iter().map(str::to_owned));
+            for module in rlib.modules {
+                files.push(scratch.join(format!("{}.bc", files.len())));
+                fs::write(&files[files.len() - 1], module)?;
+            }
         }
     }
-    Ok(files)
+    Ok((files, generics))
 }
 
 /// Returns the contents of the object.
@@ -107,9 +129,11 @@ fn compile_std(config: &CargoConfig) -> io::Result<Vec<u8>> {
     let link = |inputs: &[PathBuf], output: &Path, options: Vec<String>| {
         run(Command::new(&linker).args(["-flavor", "gnu", "-r"]).args(inputs).args(options).arg("-o").arg(output))
     };
-    let only_atomics = ONLY_ATOMICS.map(|flag| flag.replace("-Cllvm-args", "--mllvm"));
-    let options = ["--lto-newpm-passes=function(tsan)".to_owned()].into_iter().chain(only_atomics);
-    link(&extract_bitcode(&libraries, scratch.path())?, &hooked, options.collect())?;
+    let (modules, generics) = extract_bitcode(&libraries, scratch.path())?;
+    let flags = [VOLATILE_HOOKS, ONLY_ATOMICS[0]].map(|flag| flag.replace("-Cllvm-args", "--mllvm"));
+    let marks = generics.iter().map(|symbol| format!("--mllvm=-force-attribute={symbol}:sanitize_thread"));
+    let options = ["--lto-newpm-passes=forceattrs,function(tsan)".to_owned()].into_iter().chain(flags).chain(marks);
+    link(&modules, &hooked, options.collect())?;
     // The simulator must tell std's hooks from the others, because they take no step. Renaming them needs a second link, since
     // `--wrap` misses the symbols that the pass adds during the first.
     let wraps = [8, 16, 32, 64]

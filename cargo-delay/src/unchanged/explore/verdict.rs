@@ -13,7 +13,7 @@ use delay_driver::{
 };
 use delay_formats::protocol::{Event, Verdict};
 use delay_sim::wire::{Fact, Settings};
-use std::{env, io, time::UNIX_EPOCH};
+use std::{env, io, slice, time::UNIX_EPOCH};
 
 /// Internal, for `benches/simulator/strategies.py`: names of strategies, with commas. Each runs alone, in place of the search.
 const STRATEGIES_ENV: &str = "CARGO_DELAY_STRATEGIES";
@@ -142,6 +142,15 @@ impl Session {
             Stop::DefaultDoesNotPass(schedule, execution) | Stop::FailsInRealTime(schedule, execution) => {
                 self.triage(&schedule, &execution)
             }
+            Stop::RacesEarly(finding, why) => {
+                self.report_risks(slice::from_ref(&finding))?;
+                let open = self.inconclusive(&format!("{}; apart from that, not explored: {why}", finding.origin));
+                Ok(if self.denies_inconclusive() {
+                    open
+                } else {
+                    Ended { verdict: self.risk_verdict(&finding), ..open }
+                })
+            }
             Stop::Postponed => {
                 self.postpone();
                 Ok(self.inconclusive(NO_TIME))
@@ -170,6 +179,10 @@ impl Session {
                 server.address
             ),
         }
+    }
+
+    fn risk_verdict(&self, first: &Finding) -> Verdict {
+        if self.job.policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(first.risk_names()) }
     }
 
     /// The result of a test whose searches have found risks at most.
@@ -207,7 +220,7 @@ impl Session {
         let mut summary = statement.summary_beside_risk();
         summary.clauses.insert(0, first.origin.clone());
         Ok(Ended {
-            verdict: if policy.expects_failure { Verdict::ExpectedFailure } else { Verdict::Risk(first.risk_names()) },
+            verdict: self.risk_verdict(first),
             details: format!("{}\napart from this risk, {details}", first.origin),
             summary: Some(summary),
         })

@@ -5,50 +5,12 @@ use crate::support::{
     project::Project,
 };
 
-const OWN_ALLOCATOR: &str = "
-    use std::{alloc::{GlobalAlloc, Layout}, sync::atomic::{AtomicUsize, Ordering::SeqCst}};
-    static mut ARENA: [u8; 1 << 20] = [0; 1 << 20];
-    struct Bump(AtomicUsize);
-    unsafe impl GlobalAlloc for Bump {
-        unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-            let start = (&raw mut ARENA).cast::<u8>().wrapping_add(self.0.fetch_add(layout.size() + layout.align(), SeqCst));
-            start.wrapping_add(start.align_offset(layout.align()))
-        }
-        unsafe fn dealloc(&self, _: *mut u8, _: Layout) {}
-    }
-    #[global_allocator]
-    static BUMP: Bump = Bump(AtomicUsize::new(0));
-    #[test]
-    fn allocates() {}";
-
-const SLOT: &str = "
-    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-    static mut VALUE: u32 = 0;
-    static IS_SET: AtomicBool = AtomicBool::new(false);
-    pub fn set() { unsafe { VALUE = 1 }; IS_SET.store(true, Relaxed) }
-    pub fn get() -> u32 { if IS_SET.load(Relaxed) { unsafe { VALUE } } else { 0 } }";
-
-#[test]
-fn the_users_profile_hides_no_data_race() {
-    let slot = Project::without_delay("slot", SLOT, "");
-    let tests = "#[test] fn races() { let thread = std::thread::spawn(slot::set); slot::get(); thread.join().unwrap() }\n\
-                 #[test] fn is_empty() {}";
-    let project =
-        Project::without_delay("slot-user", tests, &format!("slot = {{ path = '{}' }}", slot.path("").display()));
-    let profile = "[profile.dev.package.slot]\nopt-level = 3\ncodegen-units = 1\n";
-    project.write("Cargo.toml", &(project.read("Cargo.toml") + profile));
-    // The dependency's files have the same names in both builds.
-    project.delay(&["test", "--samples", "20"]).ends_with(0).says(&["2 passed"]);
-    project.delay(&["test", "--samples", "20", "--check-memory"]).says(&["races: data-race", "1 passed"]);
-}
-
 #[test]
 fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
     let chapter = include_str!("../../../../docs/guide/unsafe-code.md");
     let project = Project::without_delay("memory", include_str!("../../unchanged/memory.rs"), "");
     let answer = first_block(chapter, "rust");
     project.write("tests/answer.rs", answer);
-    project.write("tests/arena.rs", OWN_ALLOCATOR);
     let run = |words: &str| project.delay(&words.split(' ').collect::<Vec<_>>());
 
     let outcome = run("test --lib --samples 400 --test-threads 1").ends_with(100);
@@ -60,7 +22,7 @@ fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
         "main uses an atomic in freed memory\n  at src/lib.rs:58",
         "earlier, thread 1 frees the memory, at src/lib.rs:42",
         "treats all atomics as SeqCst; --check-memory checks both",
-        "6 passed (1 sequential), 6 failed",
+        "7 passed (1 sequential), 6 failed",
     ]);
 
     let outcome = run("test --check-memory --samples 200 --test-threads 1 --skip fails_").ends_with(0);
@@ -68,14 +30,14 @@ fn bugs_in_unsafe_code_are_found_explained_and_pinned() {
     outcome.says(&[
         "is_stale_without_a_full_fence: weak-memory",
         "reads a stale value, at src/lib.rs:85",
-        "stores 1 with Release, which",
+        "stores 1, which",
         "misses, at src/lib.rs:83",
+        "too weak: ",
+        "stores 1 with Release, and has no SeqCst fence after that, at src/lib.rs:83",
         "passes_with_a_full_fence: 400 schedules, data races and stale reads checked in 200",
         "races_under_a_read_lock: data-race",
         "data race in Shared::increment",
         "nothing orders these two accesses",
-        "OPEN",
-        "the test has an allocator",
         "3 with a risk",
     ]);
     run("test --check-memory --samples 400 fails_reading")

@@ -3,6 +3,7 @@
 mod accepted;
 mod builds;
 mod causes;
+mod checks;
 mod clusters;
 mod delay_bound;
 mod disk;

@@ -40,11 +40,15 @@ impl Story<'_> {
         format!("  {label}{} {}{place}", line.task, line.text).into()
     }
 
+    fn too_weak(&self) -> impl Iterator<Item = Part> {
+        self.lines_of(Kind::WeakOrdering).map(|line| self.evidence("too weak: ", line))
+    }
+
     /// The lines of a report for the two accesses of the data race, and for the atomic operations whose orderings are too weak.
     fn racing_accesses(&self) -> Vec<Part> {
         let mut parts: Vec<_> = self.lines_of(Kind::Conflict).map(|line| self.evidence("", line)).collect();
         let accesses = parts.len();
-        parts.extend(self.lines_of(Kind::WeakOrdering).map(|line| self.evidence("too weak: ", line)));
+        parts.extend(self.too_weak());
         if parts.len() == accesses {
             parts.push("  nothing orders these two accesses".to_owned().into());
         }
@@ -82,6 +86,9 @@ impl Story<'_> {
         };
         parts.extend(self.lines_of(Kind::Deviation).filter(is_stale).map(|line| self.evidence("", line)));
         parts.extend(self.lines_of(Kind::MissedStore).map(|line| self.evidence("", line)));
+        if self.lines_of(Kind::Conflict).next().is_none() {
+            parts.extend(self.too_weak());
+        }
         self.explanation.extend(parts);
     }
 }
