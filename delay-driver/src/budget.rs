@@ -2,7 +2,7 @@
 
 use crate::shares::CLUSTER_INCIDENT_TIME;
 use delay_formats::protocol::Shard;
-use delay_sim::wire::{Culprit, Explorer, ForcedSelect, Limits, Pace, mix};
+use delay_sim::wire::{Explorer, Limits, Pace, mix};
 use std::time::Duration;
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
@@ -184,16 +184,9 @@ impl Budget {
             steps: self.max_steps,
             milliseconds: self.execution_time(time_left).as_millis().try_into().unwrap_or(u32::MAX),
             memory: self.memory,
-            stop: 0,
-            is_narrated: false,
-            is_proving: false,
-            is_profiled: false,
-            forced_select: ForcedSelect::default(),
             pace: self.pace,
             patience: self.patience.as_millis().try_into().unwrap_or(u32::MAX),
-            probe: 0,
-            keeps_start: false,
-            watched: Culprit::NONE,
+            ..Limits::default()
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::{
     strategies::Coverage,
     survey::Survey,
 };
+use Remark::{Claim, Detail, Note, Open};
 use delay_formats::numbers::{count, grouped};
 use delay_sim::wire::{Fact, Fault, Switch};
 
@@ -42,6 +43,16 @@ const NO_QUARANTINE: &str =
 const NO_POISON: &str = "the test has an allocator of its own, so freed memory was not checked";
 const FAST_BUILD_FAILS: &str = "an incident failed in the fast build, but did not repeat in the ordinary build. \
                                 Does the program depend on addresses, for example through a hash map's order?";
+const LEAPT: &str = "past --max-steps the clock was set forward, and no task was delayed";
+const FEW_INCIDENTS: &str = "the search ended after few incidents, so rare failures are easily missed; \
+                             give the test more time with --budget, or ask for a number of incidents with --samples";
+const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, so single delays and faults were tried at only some places; \
+                                -v has the numbers, and a larger --budget tries more";
+const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until the other tasks wait; other schedules are sampled, \
+                       so a pass is no proof";
+const NO_VERDICT: &str = "some schedules neither passed nor failed; -v says why";
+const NO_LATE_TASK: &str = "no task was made late, because only dependencies have timers (see --budget)";
+const STOPS_AT_ASSEMBLY: &str = "the checks of memory stopped at the atomic operation in assembly";
 const NO_ACCESSES: &str = "no plain access has reached the checks; does a wrapper of rustc drop `-C` flags?";
 
 /// A row of the table: one kind of work that the user or the test can request, such as incidents or the memory checks.
@@ -57,6 +68,8 @@ enum Check {
     Risk(Risk),
     Requests,
     Children,
+    /// The `sometimes!` conditions.
+    Conditions,
 }
 
 /// A sentence about what a check did or did not do. The variant says how the test's result shows that sentence.
@@ -83,8 +96,9 @@ struct Row {
 }
 
 impl Row {
-    fn with_remarks(remarks: impl IntoIterator<Item = Remark>) -> Self {
-        Self { remarks: remarks.into_iter().collect(), ..Self::default() }
+    /// Adds each of the `texts` as this `kind` of remark.
+    fn add(&mut self, kind: fn(String) -> Remark, texts: impl IntoIterator<Item = impl Into<String>>) {
+        self.remarks.extend(texts.into_iter().map(|text| kind(text.into())));
     }
 }
 
@@ -101,11 +115,12 @@ impl Account<'_> {
         let checks = [Check::Connections].into_iter().chain(Shortcut::ALL.map(Check::Shortcut));
         let checks =
             checks.chain([Check::Memory, Check::CrashPoints, Check::Faults, Check::Incidents, Check::Baseline]);
-        let checks = checks.chain(Risk::ALL.map(Check::Risk)).chain([Check::Requests, Check::Children]);
+        let checks =
+            checks.chain(Risk::ALL.map(Check::Risk)).chain([Check::Requests, Check::Children, Check::Conditions]);
         let mut all = Vec::new();
         for Row { cause_if_undone, done, mut remarks } in checks.map(|check| self.row(check)) {
-            let cause = cause_if_undone.filter(|_| done == 0).map(Remark::Open);
-            remarks.retain(|remark| cause.is_none() || !matches!(remark, Remark::Claim(_)));
+            let cause = cause_if_undone.filter(|_| done == 0).map(Open);
+            remarks.retain(|remark| cause.is_none() || !matches!(remark, Claim(_)));
             for remark in cause.into_iter().chain(remarks) {
                 all.extend((!all.contains(&remark)).then_some(remark));
             }
@@ -114,168 +129,174 @@ impl Account<'_> {
     }
 
     fn row(self, check: Check) -> Row {
-        let Survey { first, requested, races, .. } = self.survey;
-        let open_if = |applies: bool, cause: &str| applies.then(|| Remark::Open(cause.to_owned()));
+        let (Self { survey, driver }, mut row) = (self, Row::default());
+        let Survey { first, requested, races, .. } = survey;
         match check {
-            Check::Connections => Row::with_remarks(
-                self.driver.outside.refusal.iter().map(|why| Remark::Open(format!("under some schedules {why}"))),
-            ),
-            Check::Shortcut(shortcut) => self.shortcut(shortcut),
-            Check::Faults => self.faults(),
+            Check::Connections => {
+                row.add(Open, driver.outside.refusal.iter().map(|why| format!("under some schedules {why}")))
+            }
+            Check::Shortcut(shortcut) => self.shortcut(&mut row, shortcut),
+            Check::Faults => self.faults(&mut row),
             Check::CrashPoints => {
                 let is_asked = requested.faults.iter().any(|&(fault, most)| fault == Fault::Crash && most > 0);
-                let cause_if_undone = is_asked.then(|| NOTHING_CAN_CRASH.to_owned());
-                Row { cause_if_undone, done: first.has(Fact::MayCrash).into(), remarks: Vec::new() }
+                row.cause_if_undone = is_asked.then(|| NOTHING_CAN_CRASH.to_owned());
+                row.done = first.has(Fact::MayCrash).into();
             }
-            Check::Memory => self.memory(),
-            Check::Incidents => self.incidents(),
-            Check::Baseline => {
-                let mut row = self.searches(&self.survey.as_written, "", &[]);
-                row.remarks.extend(open_if(self.survey.sleeps_too_long, SLEEPS_TOO_LONG));
-                row.remarks.extend(open_if(first.has(Fact::IsTooLong), TOO_LONG));
-                let has_later_schedules = self.survey.searches().next().is_some();
-                row.remarks.extend(
-                    (first.has(Fact::LeavesFiles) && has_later_schedules).then(|| Remark::Note(FILES_STAY.to_owned())),
-                );
-                row
-            }
+            Check::Memory => self.memory(&mut row),
+            Check::Incidents => self.incidents(&mut row),
+            Check::Baseline => self.baseline(&mut row),
             Check::Risk(Risk::Flavor) => {
-                self.searches(self.survey.multi_thread_search(), "on several threads, ", &[Risk::Flavor])
+                self.searches(&mut row, survey.multi_thread_search(), "on several threads, ", &[Risk::Flavor])
             }
             Check::Risk(Risk::SlowTasks | Risk::Cancellation) => {
-                self.searches(&self.survey.late, "with a slow task, ", &Risk::LATE)
+                let is_skipped =
+                    survey.lateness_settings().is_some() && survey.late.is_empty() && survey.risks.is_empty();
+                row.add(Detail, is_skipped.then_some(NO_LATE_TASK));
+                row.add(Detail, side_search_line("with a slow task or a timeout", &survey.late));
+                self.searches(&mut row, &survey.late, "with a slow task, ", &Risk::LATE);
             }
-            Check::Risk(Risk::Yields) => self.searches(&self.survey.yields, "with forced yields, ", &[Risk::Yields]),
+            Check::Risk(Risk::Yields) => {
+                row.add(Detail, side_search_line("with forced yields", survey.yields.as_slice()));
+                self.searches(&mut row, &survey.yields, "with forced yields, ", &[Risk::Yields]);
+            }
             Check::Risk(Risk::DataRace | Risk::WeakMemory) => {
-                self.searches(&self.survey.memory, "with --check-memory, ", &Risk::MEMORY)
+                self.searches(&mut row, &survey.memory, "with --check-memory, ", &Risk::MEMORY)
             }
             // The rows of the baseline, of the incidents and of the requests cover these.
-            Check::Risk(Risk::ShortIo | Risk::TaskPanics | Risk::Outages | Risk::Requests) => Row::default(),
-            Check::Requests => Row::with_remarks(races.doubts.iter().cloned().map(Remark::Open)),
-            Check::Children => {
-                Row::with_remarks(first.has(Fact::HasChildren).then(|| Remark::Note(CHILDREN.to_owned())))
+            Check::Risk(Risk::ShortIo | Risk::TaskPanics | Risk::Outages | Risk::Requests) => {}
+            Check::Requests => {
+                row.add(Detail, races.claims.iter().chain(&races.lines));
+                row.add(Open, &races.doubts);
+            }
+            Check::Children => row.add(Note, first.has(Fact::HasChildren).then_some(CHILDREN)),
+            Check::Conditions => {
+                let is_exhausted = survey.searches().all(|searched| searched.sampler.is_exhausted());
+                let option = format!(" (see {})", driver.budget.limiting_option());
+                let remedy = if is_exhausted { "; no schedule is left to try" } else { &option };
+                row.add(Open, driver.conditions.unmet().map(|unmet| format!("{unmet}{remedy}")));
+                row.add(Detail, driver.conditions.lines());
             }
         }
+        row
     }
 
-    fn shortcut(self, shortcut: Shortcut) -> Row {
-        let done = self.driver.shortcuts.uses.get(&shortcut).copied().unwrap_or(0);
-        let (name, uses) = match shortcut {
-            Shortcut::KeptStart => {
-                let name = "began from a copy of the started cluster";
-                (name, Some(format!("{} {name}", count(done, "incident"))))
-            }
-            Shortcut::Cores => ("ran on a further core", None),
-            Shortcut::FastBuild => {
-                ("ran in the fast build", Some(format!("the fast build ran {}", count(done, "execution"))))
-            }
+    fn baseline(self, row: &mut Row) {
+        let survey @ Survey { first, requested, .. } = self.survey;
+        self.searches(row, &survey.as_written, "", &[]);
+        row.add(Open, survey.sleeps_too_long.then_some(SLEEPS_TOO_LONG));
+        row.add(Open, first.has(Fact::IsTooLong).then_some(TOO_LONG));
+        row.add(Note, self.has_partial_baseline().then_some(PARTIAL_BASELINE));
+        row.add(Note, first.has(Fact::HasLeapt).then_some(LEAPT));
+        row.add(Note, (first.has(Fact::LeavesFiles) && survey.searches().next().is_some()).then_some(FILES_STAY));
+        let is_sampled = survey.as_written.is_some() || survey.multi_thread_search().is_some();
+        let is_punctual = !requested.has(Switch::RealTime) && !requested.has_lateness();
+        row.add(Detail, is_sampled.then_some(SAMPLED));
+        row.add(Detail, (is_sampled && is_punctual).then_some("timers fired only when all tasks waited (see --time)"));
+        row.add(Detail, first.has(Fact::SkipsSetUp).then_some("no delays or faults before `explore_from_here`"));
+    }
+
+    fn shortcut(self, row: &mut Row, shortcut: Shortcut) {
+        let name = match shortcut {
+            Shortcut::KeptStart => "began from a copy of the started cluster",
+            Shortcut::Cores => "ran on a further core",
+            Shortcut::FastBuild => "ran in the fast build",
         };
-        let retired = self.driver.shortcuts.retired.get(&shortcut).map(|difference| match difference {
-            Difference::FailureDoesNotRepeat if shortcut == Shortcut::FastBuild => {
-                Remark::Open(FAST_BUILD_FAILS.to_owned())
+        // The number of cores must not change a result.
+        let uses = self.driver.shortcuts.uses.get(&shortcut).filter(|_| shortcut != Shortcut::Cores);
+        row.add(Detail, uses.map(|uses| format!("{} {name}", count(*uses, "incident"))));
+        let retired = |verb| [format!("an incident {verb} when it {name}, so later incidents did without that")];
+        match self.driver.shortcuts.retired.get(&shortcut) {
+            Some(Difference::FailureDoesNotRepeat) if shortcut == Shortcut::FastBuild => {
+                row.add(Open, [FAST_BUILD_FAILS])
             }
-            Difference::FailureDoesNotRepeat => {
-                Remark::Note(format!("an incident failed only when it {name}, so later incidents did without that"))
-            }
-            Difference::OtherTurns => Remark::Detail(format!(
-                "an incident went differently when it {name}, so later incidents did without that"
-            )),
-        });
-        Row::with_remarks(uses.filter(|_| done > 0).map(Remark::Detail).into_iter().chain(retired))
-    }
-
-    fn faults(self) -> Row {
-        let faults = &self.driver.faults;
-        let mut remarks: Vec<_> = faults.doubt().map(Remark::Open).into_iter().collect();
-        remarks.extend(faults.overridden(&self.survey.requested).map(Remark::Note));
-        let tried = self.survey.as_written.as_ref().and_then(faults_tried);
-        remarks.extend(tried.clone().map(Remark::Detail));
-        // In a cluster, the single crashes are only a small part of the faults.
-        remarks.extend(tried.filter(|_| self.survey.incidents.is_none()).map(Remark::Claim));
-        for (conjunction, text) in [("", faults.injected()), ("but ", faults.inert())] {
-            remarks.extend(
-                text.into_iter().flat_map(|text| [Remark::Claim(format!("{conjunction}{text}")), Remark::Detail(text)]),
-            );
+            Some(Difference::FailureDoesNotRepeat) => row.add(Note, retired("failed only")),
+            Some(Difference::OtherTurns) => row.add(Detail, retired("went differently")),
+            None => {}
         }
-        Row::with_remarks(remarks)
     }
 
-    fn memory(self) -> Row {
+    fn faults(self, row: &mut Row) {
+        let (faults, tried) = (&self.driver.faults, self.survey.as_written.as_ref().and_then(faults_tried));
+        row.add(Open, faults.doubt());
+        row.add(Note, faults.overridden(&self.survey.requested));
+        row.add(Detail, [tried.clone(), faults.injected(), faults.inert()].into_iter().flatten());
+        // In a cluster, the single crashes are only a small part of the faults.
+        row.add(Claim, tried.filter(|_| self.survey.incidents.is_none()));
+        row.add(Claim, faults.injected().into_iter().chain(faults.inert().map(|inert| format!("but {inert}"))));
+    }
+
+    fn memory(self, row: &mut Row) {
         let Survey { first, requested, memory, memory_obstacle, has_unsafe, .. } = self.survey;
         // Once both a data race and a stale read have been reported, no memory search is left, and nothing is missing.
-        let is_asked =
-            memory_obstacle.is_some() || self.survey.without_known_risks(&self.survey.requested).checks_memory();
+        let is_asked = memory_obstacle.is_some() || self.survey.without_known_risks(requested).checks_memory();
         let why = match memory_obstacle {
             Some(why) => why,
             None if memory.iter().all(|searched| searched.schedules() == 0) => "the time ran out (see --budget)",
             None => NO_ACCESSES,
         };
-        let done = memory.iter().map(|searched| searched.checked_accesses).sum();
-        let freed = match first.has(Fact::HasOtherAllocator) {
-            true => NO_POISON,
-            false if requested.has(Switch::NoQuarantine) => NO_QUARANTINE,
-            false => POISONS,
-        };
+        row.cause_if_undone =
+            is_asked.then(|| format!("data races and weak orderings were not checked, because {why}"));
+        row.done = memory.iter().map(|searched| searched.checked_accesses).sum();
         // A pass shows its assumptions if the workspace has code that could break them.
-        let assumption = if *has_unsafe || first.has(Fact::HasWeakAtomics) { Remark::Note } else { Remark::Detail };
-        let mut remarks = vec![if freed == NO_POISON { assumption } else { Remark::Detail }(freed.to_owned())];
-        remarks.extend((!requested.checks_memory() && !is_asked).then(|| assumption(ASSUMES_SEQ_CST.to_owned())));
-        remarks.extend((is_asked && freed == NO_POISON).then(|| Remark::Open(OTHER_ALLOCATOR.to_owned())));
-        remarks.extend(memory.iter().find_map(|searched| searched.assembly.as_ref()).map(|place| {
-            Remark::Open(format!(
-                "the checks of memory stopped at the atomic operation in assembly at {place}; use std's atomics there in tests"
-            ))
-        }));
-        if let Some(claim) = memory_claim(memory).filter(|_| done > 0) {
-            remarks.extend([Remark::Detail(format!("{claim} further schedules")), Remark::Claim(claim)]);
+        let assumption = if is_asked || *has_unsafe || first.has(Fact::HasWeakAtomics) { Note } else { Detail };
+        match first.has(Fact::HasOtherAllocator) {
+            true if is_asked => row.add(Open, [OTHER_ALLOCATOR]),
+            true => row.add(assumption, [NO_POISON]),
+            false if requested.has(Switch::NoQuarantine) => row.add(assumption, [NO_QUARANTINE]),
+            false => row.add(Detail, [POISONS]),
         }
-        let cause = format!("data races and weak orderings were not checked, because {why}");
-        Row { cause_if_undone: is_asked.then_some(cause), done, remarks }
+        row.add(assumption, (!requested.checks_memory() && !is_asked).then_some(ASSUMES_SEQ_CST));
+        let assembly = memory.iter().find_map(|searched| searched.assembly.as_ref());
+        row.add(
+            Open,
+            assembly.map(|place| format!("{STOPS_AT_ASSEMBLY} at {place}; use std's atomics there in tests")),
+        );
+        let claim = memory_claim(memory).filter(|_| row.done > 0);
+        row.add(Detail, claim.iter().map(|claim| format!("{claim} further schedules")));
+        row.add(Claim, claim);
     }
 
-    fn incidents(self) -> Row {
+    fn incidents(self, row: &mut Row) {
         let (first, incidents) = (&self.survey.first, self.survey.incidents.as_ref());
-        let is_blocked = random_incidents::are_wanted(first) && !random_incidents::applies(first);
-        let done = incidents.map_or(0, |it| it.samples);
-        let mut remarks = Vec::new();
-        if first.has(Fact::AllowsWrongClocks) && !random_incidents::applies(first) {
-            remarks.push(Remark::Open(NO_CLOCK_IS_WRONG.to_owned()));
-        }
-        if self.has_few_incidents() && done < INCIDENTS_MIN {
-            let option = self.driver.budget.limiting_option();
-            remarks.push(Remark::Open(format!(
-                "the time ran out after {} (see {option})",
-                count(done, "random incident")
-            )));
-        }
-        if first.has(Fact::HasNodes) && !first.has(Fact::AllowedFaults) && !first.has(Fact::StatesEnvironment) {
-            remarks.push(Remark::Note(NODES_WITHOUT_FAULTS.to_owned()));
-        }
-        for (why, can_fail_the_run) in incidents.iter().flat_map(|it| &it.unknown) {
-            let text = format!("under some random incidents {why}");
-            remarks.push(if *can_fail_the_run { Remark::Open(text) } else { Remark::Detail(text) });
-        }
+        let applies = random_incidents::applies(first);
         // A test without nodes can pass without incidents, because its baseline tries each fault at each place.
-        let is_required = is_blocked && first.has(Fact::HasNodes);
-        Row { cause_if_undone: is_required.then(|| NO_INCIDENTS.to_owned()), done, remarks }
+        let is_blocked = random_incidents::are_wanted(first) && !applies && first.has(Fact::HasNodes);
+        row.cause_if_undone = is_blocked.then(|| NO_INCIDENTS.to_owned());
+        row.done = incidents.map_or(0, |it| it.samples);
+        let (done, option) = (count(row.done, "random incident"), self.driver.budget.limiting_option());
+        row.add(Detail, incidents.map(|_| &done));
+        row.add(Open, (first.has(Fact::AllowsWrongClocks) && !applies).then_some(NO_CLOCK_IS_WRONG));
+        if self.has_few_incidents() {
+            row.add(Open, (row.done < INCIDENTS_MIN).then(|| format!("the time ran out after {done} (see {option})")));
+            row.add(Note, [FEW_INCIDENTS]);
+        }
+        let has_faults = first.has(Fact::AllowedFaults) || first.has(Fact::StatesEnvironment);
+        row.add(Note, (first.has(Fact::HasNodes) && !has_faults).then_some(NODES_WITHOUT_FAULTS));
+        for (why, can_fail_the_run) in incidents.iter().flat_map(|it| &it.unknown) {
+            row.add(if *can_fail_the_run { Open } else { Detail }, [format!("under some random incidents {why}")]);
+            row.add(Note, [NO_VERDICT]);
+        }
     }
 
-    /// The row of the `searches` under one `condition`. Their failures are of these `risks`, or else fail the test.
-    fn searches<'s>(self, searches: impl IntoIterator<Item = &'s Searched>, condition: &str, risks: &[Risk]) -> Row {
+    /// Fills the `row` of the `searches` under one `condition`. Their failures are of these `risks`, or else fail the test.
+    fn searches<'s>(
+        self,
+        row: &mut Row,
+        searches: impl IntoIterator<Item = &'s Searched>,
+        condition: &str,
+        risks: &[Risk],
+    ) {
+        // A schedule without a verdict matters only where its failure would have failed the run.
         let can_fail_the_run = risks.is_empty() || risks.iter().any(|risk| self.survey.is_denied(*risk));
         let (needs_baseline, option) = (!self.has_partial_baseline(), self.driver.budget.limiting_option());
-        let remark = |is_open, text| if is_open { Remark::Open(text) } else { Remark::Detail(text) };
-        let mut row = Row::default();
-        for searched in searches {
-            row.done += searched.schedules();
-            let missing = missing_baseline(searched.sampler.coverage(), needs_baseline);
-            row.remarks
-                .extend(missing.map(|missing| remark(needs_baseline, format!("{condition}{missing} (see {option})"))));
-            // A schedule without a verdict matters only where its failure would have failed the run.
-            let unknown = searched.unknown.iter().map(|why| format!("{condition}under some schedules {why}"));
-            row.remarks.extend(unknown.map(|text| remark(can_fail_the_run, text)));
+        for Searched { sampler, unknown, .. } in searches {
+            let missing = missing_baseline(sampler.coverage(), needs_baseline);
+            let missing = missing.map(|missing| format!("{condition}{missing} (see {option})"));
+            row.add(if needs_baseline { Open } else { Detail }, missing);
+            let causes = unknown.iter().map(|why| format!("{condition}under some schedules {why}"));
+            row.add(if can_fail_the_run { Open } else { Detail }, causes);
+            row.add(Note, (!unknown.is_empty()).then_some(NO_VERDICT));
         }
-        row
     }
 
     /// Whether the test is a cluster whose other searches have used up their time before their baseline was complete.
@@ -329,4 +350,11 @@ fn memory_claim(searches: &[Searched]) -> Option<String> {
         checks.into_iter().filter(|(switch, _)| settings.has(*switch)).map(|(_, name)| name).collect();
     let schedules = searches.iter().map(Searched::schedules).sum();
     Some(format!("{} checked in {}", names.join(" and "), grouped(schedules)))
+}
+
+fn side_search_line(condition: &str, searches: &[Searched]) -> Option<String> {
+    let sum = |of: fn(&Coverage) -> u64| searches.iter().map(|searched| of(searched.sampler.coverage())).sum();
+    let places @ 1.. = sum(|it| it.places.len() as u64) else { return None };
+    let (schedules, tried) = (count(sum(|it| it.schedules), "schedule"), grouped(sum(|it| it.tried.len() as u64)));
+    Some(format!("{condition}: {schedules}, at {tried} of {}", count(places, "place")))
 }

@@ -167,7 +167,8 @@ impl Driver {
             }
         }
         // Only a second run can record the stack of the earlier access.
-        if let Some(watched) = execution.culprit().or(execution.missed_store()).filter(|_| limits.is_narrated) {
+        if let Some(watched) = execution.culprit().or(execution.value(Fact::ReadsStale)).filter(|_| limits.is_narrated)
+        {
             execution = run(Limits { watched, ..limits })?;
         }
         execution.time = self.runner.elapsed().saturating_sub(start);

@@ -139,11 +139,6 @@ impl Execution {
         Ok(None)
     }
 
-    /// How many plain accesses the checks of memory have seen.
-    pub(crate) fn checked_accesses(&self) -> u64 {
-        self.list(Fact::CheckedAccesses).next().unwrap_or(0)
-    }
-
     pub fn has(&self, fact: Fact) -> bool {
         self.facts.contains_key(&fact)
     }
@@ -158,6 +153,17 @@ impl Execution {
         self.end == End::Exit && self.status == 0 && !self.has(Fact::UnjoinedPanic)
     }
 
+    /// The value in the text of a `fact`.
+    pub fn value<T: FromStr>(&self, fact: Fact) -> Option<T> {
+        self.facts.get(&fact)?.parse().ok()
+    }
+
+    /// The values of a fact that has a space or a tab after each.
+    pub fn values<T: FromStr>(&self, fact: Fact) -> impl Iterator<Item = T> {
+        let text = self.facts.get(&fact).map_or("", String::as_str);
+        text.split(if text.contains('\t') { '\t' } else { ' ' }).filter_map(|item| item.parse().ok())
+    }
+
     /// The calls that have led to `event`, innermost first.
     pub fn stack(&self, event: &Event) -> &[u32] {
         self.numbered_stack(event.stack)
@@ -170,7 +176,7 @@ impl Execution {
 
     /// The faults of its incident that took place.
     pub fn injections(&self) -> Vec<Injection> {
-        self.facts.get(&Fact::Incident).and_then(|text| text.parse::<Incident>().ok()).unwrap_or_default().0
+        self.value::<Incident>(Fact::Incident).unwrap_or_default().0
     }
 
     /// The stack with this `number`, from 1.
@@ -200,7 +206,7 @@ impl Execution {
 
     /// What its servers and child processes have cost, in steps.
     pub fn outside_work(&self) -> u64 {
-        self.list(Fact::OutsideWork).next().unwrap_or(0)
+        self.value(Fact::OutsideWork).unwrap_or(0)
     }
 
     pub fn virtual_time(&self) -> Duration {
@@ -226,11 +232,6 @@ impl Execution {
         self.ended_by(End::FreedMemory).or(self.facts.get(&Fact::DataRace).map(String::as_str))?.parse().ok()
     }
 
-    /// The store that its first stale read has missed.
-    pub(crate) fn missed_store(&self) -> Option<Culprit> {
-        self.list(Fact::ReadsStale).next()
-    }
-
     /// A `schedule` with this execution's failure, without what follows that failure if it is a data race.
     pub(crate) fn up_to_failure(&self, schedule: Schedule) -> Schedule {
         if self.failure() == Some(Failure::DataRace) { schedule.with(Switch::EndsAtRace) } else { schedule }
@@ -238,7 +239,7 @@ impl Execution {
 
     /// The code addresses of the first few panics.
     pub fn panics(&self) -> Vec<u32> {
-        self.facts.get(&Fact::Panic).and_then(|text| text.parse::<Addresses>().ok()).unwrap_or_default().0
+        self.value::<Addresses>(Fact::Panic).unwrap_or_default().0
     }
 
     /// The `file:line` and the message of a `panic`, from what std has printed.
@@ -271,7 +272,7 @@ impl Execution {
 
     /// The code addresses of the reported panics that nobody has awaited.
     pub fn unjoined_panics(&self) -> impl Iterator<Item = u32> {
-        self.list(Fact::UnjoinedPanic)
+        self.values(Fact::UnjoinedPanic)
     }
 
     /// The code address of the first panic that is none of the `expected` ones.
@@ -303,32 +304,23 @@ impl Execution {
 
     /// Whether a timer in `scope` has fired. Only an execution that allows a late task reports this.
     pub(crate) fn has_fired(&self, scope: u64) -> bool {
-        self.list(Fact::Fired).any(|fired: u64| fired == scope)
+        self.values(Fact::Fired).any(|fired: u64| fired == scope)
     }
 
     /// The scopes of the expired timers that may only guard against a hang.
     pub(crate) fn suspected_guards(&self, passing: Option<Totals>) -> Vec<u64> {
-        let suspects = self.list::<Suspect>(Fact::Suspects);
+        let suspects = self.values::<Suspect>(Fact::Suspects);
         suspects.filter(|suspect| is_early(suspect.nanoseconds, passing)).map(|suspect| suspect.scope).collect()
-    }
-
-    fn list<T: FromStr>(&self, fact: Fact) -> impl Iterator<Item = T> {
-        self.facts.get(&fact).into_iter().flat_map(|text| text.split(' ')).filter_map(|word| word.parse().ok())
-    }
-
-    /// How many crash points it has passed. Only the first execution of a search says this.
-    pub(crate) fn crash_points(&self) -> u64 {
-        self.list(Fact::CrashPoints).next().unwrap_or(0)
     }
 
     /// Whether a task was later than on a loaded machine, only to make a timeout expire.
     pub(crate) fn has_long_pause(&self) -> bool {
-        self.list(Fact::IsLate).any(|milliseconds: u32| milliseconds > LATENESS)
+        self.values(Fact::IsLate).any(|milliseconds: u32| milliseconds > LATENESS)
     }
 
     /// Whether the test has failed right after a timeout that was merely too short.
     pub(crate) fn gives_up(&self, passing: Option<Totals>) -> bool {
-        self.list(Fact::GivesUp).any(|expiry| is_early(expiry, passing))
+        self.values(Fact::GivesUp).any(|expiry| is_early(expiry, passing))
     }
 
     /// Whether an execution that was cut off would never have ended.

@@ -190,8 +190,8 @@ fn search(
         };
         if overtime == Overtime::ForBaseline {
             driver.faults.add(&execution);
-            searched.checked_accesses += execution.checked_accesses();
-            searched.assembly = execution.facts.get(&Fact::RunsAssembly).cloned().or(searched.assembly.take());
+            searched.checked_accesses += execution.value(Fact::CheckedAccesses).unwrap_or(0);
+            searched.assembly = execution.value(Fact::RunsAssembly).or(searched.assembly.take());
         }
         if is_wanted(driver, &requested, &execution)? {
             searched.found = Some((execution.resolved(&requested), execution));

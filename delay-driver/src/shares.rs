@@ -54,16 +54,16 @@ impl Driver {
         self.budget.share(work, self.time_left()).0
     }
 
-    /// Adds `time` to a default budget, for work that begins now. The caller passes the result to [`Self::end_own_time`].
-    pub(crate) fn begin_own_time(&mut self, time: Duration) -> OwnTime {
-        let own = OwnTime { extra_before: self.budget.extra, began: self.runner.elapsed() };
+    /// Adds `time` to a default budget, for work that begins now. Returns how much of that budget the other searches have used.
+    pub(crate) fn begin_own_time(&mut self, time: Duration) -> Duration {
+        let used = self.runner.elapsed().saturating_sub(self.budget.extra);
         self.budget.extra += time;
-        own
+        used
     }
 
-    /// Leaves the other searches as much of a default budget as they had before the work with its `own` time.
-    pub(crate) fn end_own_time(&mut self, own: OwnTime) {
-        self.budget.extra = own.extra_before + self.runner.elapsed().saturating_sub(own.began);
+    /// Ends such work. The other searches have again `used` only as much of a default budget as before it.
+    pub(crate) fn end_own_time(&mut self, used: Duration) {
+        self.budget.extra = self.runner.elapsed().saturating_sub(used);
         self.runner.renew_deadline();
     }
 
@@ -73,19 +73,12 @@ impl Driver {
         work: Work,
         search: impl FnOnce(&mut Self, Duration) -> Result<bool, E>,
     ) -> Result<(), E> {
-        let own = self.begin_own_time(if self.budget.is_cluster { CLUSTER_INCIDENT_TIME } else { INCIDENT_TIME });
+        let used = self.begin_own_time(if self.budget.is_cluster { CLUSTER_INCIDENT_TIME } else { INCIDENT_TIME });
         let (share, later) = self.budget.share(work, self.time_left().saturating_add(self.budget.reserved));
         self.budget.reserved = Duration::ZERO;
         let goes_on = search(self, share.saturating_sub(later));
-        self.end_own_time(own);
+        self.end_own_time(used);
         self.budget.reserved = if goes_on? { later } else { Duration::ZERO };
         Ok(())
     }
-}
-
-/// The start of work whose time comes on top of a default budget.
-#[derive(Clone, Copy)]
-pub(crate) struct OwnTime {
-    extra_before: Duration,
-    began: Duration,
 }

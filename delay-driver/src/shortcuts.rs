@@ -120,7 +120,7 @@ fn difference(quick: &Execution, plain: &Execution) -> Option<Difference> {
 #[cfg(test)]
 mod tests {
     use super::{Difference::*, Shortcut::*, *};
-    use delay_sim::wire::{Settings, Totals};
+    use delay_sim::wire::Totals;
     use std::time::Duration;
 
     /// Uses every shortcut that is allowed. The function returns the status, the digest and the panic under those shortcuts.
@@ -148,9 +148,7 @@ mod tests {
     }
 
     fn run(shortcuts: &mut Shortcuts, ways: &mut Ways) -> Execution {
-        let schedule = Schedule::new(Settings::new(Vec::new(), Vec::new()), 0, Vec::new());
-        let limits = crate::budget::Budget::default().limits(Duration::MAX);
-        shortcuts.run(ways, (&schedule, limits), &shortcuts.allowed()).unwrap()
+        shortcuts.run(ways, (&Schedule::default(), Limits::default()), &shortcuts.allowed()).unwrap()
     }
 
     #[test]

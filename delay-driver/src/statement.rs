@@ -20,26 +20,13 @@ const NO_CHOICE: &str = "its first schedule offers no choice";
 
 const ONE_THREAD: &str = "explored on current_thread only; update tokio or enable its feature `rt-multi-thread`";
 
-const LEAPT: &str = "past --max-steps the clock was set forward, and no task was delayed";
-
-const FEW_INCIDENTS: &str = "the search ended after few incidents, so rare failures are easily missed; \
-                             give the test more time with --budget, or ask for a number of incidents with --samples";
-
-const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, so single delays and faults were tried at only some places; \
-                                -v has the numbers, and a larger --budget tries more";
-
-const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until the other tasks wait; other schedules are sampled, \
-                       so a pass is no proof";
-
 /// The result of a test without a failure, in words.
 #[derive(Debug)]
 pub struct Statement {
     /// The summary of a pass.
     pass: Summary,
-    /// The number of schedules and incidents, in words.
-    work: String,
-    /// The test is a cluster whose other searches have used up their time before their baseline was complete.
-    has_partial_baseline: bool,
+    /// What a test with a risk says about its baseline, unless it has a doubt.
+    baseline: String,
     /// How many failing schedules were set aside, if any.
     set_aside: Option<String>,
     /// The numbers of each search, and remarks.
@@ -51,16 +38,15 @@ pub struct Statement {
 impl Statement {
     /// Makes the verdict, the claim and the notes. `flavor_failure` says in one line how [`Survey::always_failing`] ends.
     pub fn new(survey: &Survey, driver: &Driver, flavor_failure: Option<&str>) -> Self {
-        let (account, Driver { set_aside, conditions, budget, .. }) = (Account { survey, driver }, driver);
-        let (mut lines, mut doubts, mut limits) = (vec![headline(survey)], Vec::new(), limits(account));
+        let (account, set_aside) = (Account { survey, driver }, &driver.set_aside);
+        let (mut lines, mut doubts) = (vec![headline(survey)], Vec::new());
+        let excuses =
+            set_aside.counts().into_keys().map(|it| format!("failures were set aside because {}", it.explanation()));
+        let mut limits: Vec<_> =
+            excuses.map(|text| LimitKind::Remark.of(text)).chain(one_thread_warning(survey)).collect();
         lines.extend(flavor_failure.map(|title| {
             format!("(the test needs a single thread: on several threads every schedule ends with {title})")
         }));
-        lines.extend(survey.incidents.as_ref().map(|it| count(it.samples, "random incident")));
-        lines.extend(account.has_few_incidents().then(|| FEW_INCIDENTS.to_owned()));
-        lines.extend(side_search_line("with a slow task or a timeout", &survey.late));
-        lines.extend(side_search_line("with forced yields", survey.yields.as_slice()));
-        lines.extend(survey.races.claims.iter().chain(&survey.races.lines).cloned());
         // The first clause is never left out, so it holds all counts of work that was skipped or discarded.
         let mut counts: Vec<_> = [work(account)].into_iter().chain(set_aside.summary()).collect();
         for remark in accepted(account).into_iter().chain(account.settle()) {
@@ -74,16 +60,7 @@ impl Statement {
                 Remark::Detail(line) => lines.push(line),
             }
         }
-        let is_exhausted = survey.searches().all(|searched| searched.sampler.is_exhausted());
-        let remedy = if is_exhausted {
-            "; no schedule is left to try".to_owned()
-        } else {
-            format!(" (see {})", budget.limiting_option())
-        };
-        doubts.extend(conditions.unmet().map(|unmet| format!("{unmet}{remedy}")));
-        lines.extend(conditions.lines());
-        lines.extend(remarks(survey).chain(one_thread_warning(survey).map(|it| it.to_string())));
-        lines.extend(set_aside.lines());
+        lines.extend(one_thread_warning(survey).map(|it| it.to_string()).into_iter().chain(set_aside.lines()));
         let pass = Summary {
             clauses: [counts.join(", ")].into_iter().chain(later_clauses(account)).collect(),
             limits,
@@ -93,8 +70,9 @@ impl Statement {
                 && survey.races.schedules == 0,
             has_only_failures: false,
         };
-        let has_partial_baseline = account.has_partial_baseline();
-        Self { pass, work: work(account), has_partial_baseline, set_aside: set_aside.summary(), lines, doubts }
+        let extent = if account.has_partial_baseline() { "partial" } else { "complete" };
+        let baseline = format!("apart from that, the baseline is {extent} ({})", work(account));
+        Self { pass, baseline, set_aside: set_aside.summary(), lines, doubts }
     }
 
     /// The first doubt, or what the pass means.
@@ -104,9 +82,7 @@ impl Statement {
 
     /// The same for a test that has a risk, of which no pass is claimed.
     pub fn summary_beside_risk(&self) -> Summary {
-        let extent = if self.has_partial_baseline { "partial" } else { "complete" };
-        let complete = || format!("apart from that, the baseline is {extent} ({})", self.work);
-        let baseline = self.doubts.first().map_or_else(complete, |doubt| format!("inconclusive: {doubt}"));
+        let baseline = self.doubts.first().map_or(self.baseline.clone(), |doubt| format!("inconclusive: {doubt}"));
         Summary { clauses: [baseline].into_iter().chain(self.set_aside.clone()).collect(), ..Summary::default() }
     }
 
@@ -180,22 +156,6 @@ fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<Strin
     clauses
 }
 
-/// The limits of a pass. Unlike its clauses, none of these is ever left out.
-fn limits(account @ Account { survey, driver }: Account<'_>) -> Vec<Limit> {
-    let has_unknown =
-        survey.searches().any(|it| !it.unknown.is_empty()) || survey.incidents.iter().any(|it| !it.unknown.is_empty());
-    let gaps = [
-        (account.has_few_incidents(), FEW_INCIDENTS),
-        (account.has_partial_baseline(), PARTIAL_BASELINE),
-        (has_unknown, "some schedules neither passed nor failed; -v says why"),
-        (survey.first.has(Fact::HasLeapt), LEAPT),
-    ];
-    let excuses = driver.set_aside.counts().into_keys();
-    let excuses = excuses.map(|excuse| format!("failures were set aside because {}", excuse.explanation()));
-    let remarks = excuses.chain(gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
-    remarks.map(|text| LimitKind::Remark.of(text)).chain(one_thread_warning(survey)).collect()
-}
-
 /// Whether the test has never had two tasks or threads ready at once.
 fn is_sequential(survey: &Survey) -> bool {
     !survey.first.has(Fact::HasTasks)
@@ -231,29 +191,8 @@ fn reach(searched: &Searched) -> String {
     format!("{schedules} with up to {delays}, at {tried} of {}{bound}", count(places.len() as u64, "place"))
 }
 
-fn side_search_line(condition: &str, searches: &[Searched]) -> Option<String> {
-    let sum = |of: fn(&Coverage) -> u64| searches.iter().map(|searched| of(searched.sampler.coverage())).sum();
-    let places @ 1.. = sum(|it| it.places.len() as u64) else { return None };
-    let (schedules, tried) = (count(sum(|it| it.schedules), "schedule"), grouped(sum(|it| it.tried.len() as u64)));
-    Some(format!("{condition}: {schedules}, at {tried} of {}", count(places, "place")))
-}
-
 /// The warning if the test should have run on several threads too, and its tokio has no such runtime.
 fn one_thread_warning(Survey { first, requested, .. }: &Survey) -> Option<Limit> {
     let applies = first.has(Fact::CannotConvert) && first.has(Fact::HasTasks) && !requested.has(Switch::AsWritten);
     applies.then(|| LimitKind::Warning.of(ONE_THREAD))
-}
-
-fn remarks(survey: &Survey) -> impl Iterator<Item = String> {
-    let is_sampled = survey.as_written.is_some() || survey.multi_thread_search().is_some();
-    let is_punctual = !survey.requested.has(Switch::RealTime) && !survey.requested.has_lateness();
-    let lacks_late_search = survey.lateness_settings().is_some() && survey.late.is_empty() && survey.risks.is_empty();
-    let remarks = [
-        (lacks_late_search, "no task was made late, because only dependencies have timers (see --budget)"),
-        (is_sampled, SAMPLED),
-        (is_sampled && is_punctual, "timers fired only when all tasks waited (see --time)"),
-        (survey.first.has(Fact::HasLeapt), LEAPT),
-        (survey.first.has(Fact::SkipsSetUp), "no delays or faults before `explore_from_here`"),
-    ];
-    remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned())
 }

@@ -43,10 +43,9 @@ pub enum Stop {
     RacesEarly(Box<Finding>, String),
     /// The default schedule passes with virtual sleeps, and fails like this with real ones.
     FailsInRealTime(Box<Schedule>, Rc<Execution>),
-    /// The default schedule has run out of time in a first pass, and the second pass may have more.
-    Postponed,
-    /// The incidents of a cluster need so much work that a fast build of the test pays.
-    NeedsFastBuild,
+    /// The default schedule has run out of time in a first pass, and the second pass may have more. Or the incidents of a cluster need
+    /// so much work that a fast build of the test pays.
+    Postponed { needs_fast_build: bool },
     /// The runner has failed.
     Error(io::Error),
 }
@@ -58,8 +57,9 @@ impl From<io::Error> for Stop {
 }
 
 /// What became of the multi-threaded runtime, for a test that is written for one thread.
-#[derive(Debug)]
+#[derive(Default, Debug)]
 pub(crate) enum MultiThread {
+    #[default]
     NotTried,
     /// Every schedule that was tried fails, as this one does. So the test depends on its flavor.
     AlwaysFails(Box<Schedule>),
@@ -96,7 +96,7 @@ impl Races {
 }
 
 /// The results of a test's searches so far.
-#[derive(Debug)]
+#[derive(Default, Debug)]
 pub struct Survey {
     /// The settings that the user has asked for, with all risks that are to be searched.
     pub requested: Settings,
@@ -137,28 +137,7 @@ impl Survey {
     /// Runs the default schedule. The `denied` risks fail the test.
     pub fn begin(driver: &mut Driver, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
         let requested = driver.accepted.adapt(requested);
-        let mut survey = Self {
-            default: Schedule::new(requested.clone(), 0, Vec::new()),
-            first: Rc::default(),
-            requested,
-            denied,
-            risks: Vec::new(),
-            incidents: None,
-            as_written: None,
-            multi_thread: MultiThread::NotTried,
-            late: Vec::new(),
-            yields: None,
-            memory: Vec::new(),
-            races: Races::default(),
-            pairs: None,
-            accepted_races: Vec::new(),
-            accepted_risks: BTreeSet::new(),
-            has_unsafe: false,
-            memory_obstacle: None,
-            wants_all_findings: false,
-            is_postponed: false,
-            sleeps_too_long: false,
-        };
+        let mut survey = Self { requested, denied, ..Self::default() };
         loop {
             let punctual = Risk::excluded(Risk::of(Search::Side), &survey.requested);
             let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
@@ -182,7 +161,7 @@ impl Survey {
                 && driver.budget.is_limited_by_run()
                 && driver.outside.refusal.is_none()
             {
-                return Err(Stop::Postponed);
+                return Err(Stop::Postponed { needs_fast_build: false });
             }
             if let Outcome::Unknown(why) = &first.outcome
                 && let Some(finding) = survey.find_early_race(driver, &first)?

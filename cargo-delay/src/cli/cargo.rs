@@ -4,7 +4,16 @@
 
 use cargo_metadata::{Target, TargetKind};
 use clap::{ArgAction, Args};
-use std::{ffi::OsString, path::Path};
+use std::{collections::BTreeSet, ffi::OsString, path::Path};
+
+/// The code that postponed tests want to have optimised.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Slow {
+    /// The crates in which tests spend their time.
+    pub(crate) crates: BTreeSet<String>,
+    /// The ids of the binaries that need a fast build for their random incidents.
+    pub(crate) binaries: BTreeSet<String>,
+}
 
 /// cargo's options.
 #[derive(Debug, Clone, Default, Args)]
@@ -29,9 +38,8 @@ pub(crate) struct CargoArgs {
     /// Whether to build the ordinary tests with the extra hooks of `--check-memory`: on plain accesses, and in std.
     #[arg(skip)]
     pub(crate) checks_memory: bool,
-    /// The ids of the binaries that need a fast build for their random incidents.
     #[arg(skip)]
-    pub(crate) fast_binaries: Vec<String>,
+    pub(crate) slow: Slow,
     #[command(flatten)]
     pub(crate) packages: PackageArgs,
     #[command(flatten)]
@@ -288,7 +296,7 @@ impl CargoArgs {
             unwatched: _,
             is_debugged: _,
             checks_memory: _,
-            fast_binaries: _,
+            slow: _,
             packages: _,
             targets,
             features,
@@ -316,7 +324,7 @@ impl CargoArgs {
             unwatched,
             is_debugged: _,
             checks_memory: _,
-            fast_binaries: _,
+            slow: _,
             packages,
             targets,
             features,

@@ -3,7 +3,10 @@
 use super::{background_build::BackgroundBuild, find_selected_tests, unused_pins, verbosity};
 use crate::{
     build::workspace::Workspace,
-    cli::{MessageFormat, NoTests, OutputArgs, TestArgs, UnchangedArgs, cargo::CargoArgs},
+    cli::{
+        MessageFormat, NoTests, OutputArgs, TestArgs, UnchangedArgs,
+        cargo::{CargoArgs, Slow},
+    },
     exit::{code::Code, error::Error},
     model::optimise,
     report::{
@@ -13,8 +16,7 @@ use crate::{
     run::{
         OnFailure, Plan, RunEvent,
         interrupt::Interrupt,
-        provisional,
-        rounds::{self, Slow},
+        provisional, rounds,
         strict::{self, Allowed},
     },
     suite::{
@@ -131,15 +133,18 @@ fn run_plans(
     output: &OutputArgs,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
-    let mut rebuild = |Slow { crates, binaries }| {
-        let parts = [(&crates, ", where tests spend their time"), (&binaries, " for random incidents")];
+    let mut rebuild = |slow: Slow| {
+        let parts = [(&slow.crates, ", where tests spend their time"), (&slow.binaries, " for random incidents")];
         let parts = parts.iter().filter(|(names, _)| !names.is_empty());
-        let what = parts.map(|(names, why)| names.join(", ") + why).collect::<Vec<_>>().join(", and ");
+        let what = parts
+            .map(|(names, why)| Vec::from_iter(names.iter().cloned()).join(", ") + why)
+            .collect::<Vec<_>>()
+            .join(", and ");
         if !output.quiet {
             say(&[format!("  Optimising {what}; this can take minutes, and later runs keep this build")])?;
         }
         let mut cargo = cargo.clone();
-        cargo.fast_binaries = binaries;
+        cargo.slow = slow;
         let only_unchanged = |tests: &[Test]| tests.iter().filter(|test| is_unchanged(test)).cloned().collect();
         Ok(find_selected_tests(workspace, &cargo, output, &only_unchanged)?.tests)
     };

@@ -49,6 +49,7 @@ pub(crate) struct Story {
     pub(crate) is_postponed: bool,
     /// The test wants a fast build of its binary before that turn.
     pub(crate) needs_fast_build: bool,
+    pub(crate) hot_crates: Vec<String>,
     /// By the title of a finding, the key that findings with the same cause share.
     pub(crate) causes: BTreeMap<String, String>,
     /// The names of the findings that `--accept-risks` writes for it.
@@ -120,9 +121,10 @@ impl Story {
             Event::Warning { text } => push_bounded(&mut self.warnings, text),
             Event::Note { text } => push_bounded(&mut self.notes, text),
             Event::Reach(reach) => self.reach = Some(reach),
-            Event::Postponed => self.is_postponed = true,
+            Event::Postponed { hot_crates, needs_fast_build } => {
+                (self.is_postponed, self.hot_crates, self.needs_fast_build) = (true, hot_crates, needs_fast_build);
+            }
             Event::Failing(failing) => self.failing = Some(failing),
-            Event::NeedsFastBuild => self.needs_fast_build = true,
             Event::Cause { title, key } => drop(self.causes.insert(title, key)),
             Event::Risk { name } => drop(self.risks.insert(name)),
             Event::Accepted { name, is_found } => drop(self.accepted.insert(name, is_found)),

@@ -9,22 +9,14 @@ use super::{
     restarts::{Entry, Restarts},
 };
 use crate::{
+    cli::cargo::Slow,
     exit::error::Error,
     suite::{discover::Test, job::Turn},
 };
 use std::{
-    collections::BTreeSet,
     ops::ControlFlow,
     time::{Duration, SystemTime},
 };
-
-/// The code that has to be optimised before the next round.
-pub(crate) struct Slow {
-    /// The crates in which tests spend their time.
-    pub(crate) crates: Vec<String>,
-    /// The ids of the binaries that need a fast build.
-    pub(crate) binaries: Vec<String>,
-}
 
 fn has_passed(entry: &Entry) -> bool {
     entry.postponed.as_ref().is_some_and(|run| run.status() == Status::Passed)
@@ -54,11 +46,14 @@ pub(crate) fn run(
     restarts.end(plan, tell).map(|()| flow)
 }
 
+/// The code that the postponed tests want to have optimised, if any.
 fn slow(entries: &[Entry]) -> Option<Slow> {
-    let crates = entries.iter().find_map(|entry| entry.test.unchanged.as_ref()?.optimised.as_ref())?.requested();
-    let asking = entries.iter().filter(|entry| entry.postponed.as_ref().is_some_and(|run| run.story.needs_fast_build));
-    let binaries = Vec::from_iter(asking.map(|entry| entry.test.binary.id.clone()).collect::<BTreeSet<_>>());
-    (!crates.is_empty() || !binaries.is_empty()).then_some(Slow { crates, binaries })
+    let mut slow = Slow::default();
+    for (entry, run) in entries.iter().filter_map(|entry| Some((entry, entry.postponed.as_ref()?))) {
+        slow.crates.extend(run.story.hot_crates.iter().cloned());
+        slow.binaries.extend(run.story.needs_fast_build.then(|| entry.test.binary.id.clone()));
+    }
+    (slow != Slow::default()).then_some(slow)
 }
 
 /// Shares the time of a round that `ends` then. The tests that have not passed yet come first, and do not share theirs with the others.
@@ -71,6 +66,6 @@ fn give_turns(entries: &mut [Entry], threads: usize, ends: Option<SystemTime>) {
         let sharers = (if has_passed { all } else { open } - at).div_ceil(threads) as u32;
         job.turn =
             ends.map(|ends| Turn { is_first_pass: !is_postponed && all > threads, spent, has_passed, ends, sharers });
-        job.optimised.take_if(|_| is_postponed);
+        job.was_postponed = is_postponed;
     }
 }

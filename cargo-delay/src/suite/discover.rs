@@ -52,9 +52,6 @@ impl Test {
         let is_same = |new: &&Self| new.binary.id == binary.id && new.unchanged.is_some() == unchanged.is_some();
         let Some(new) = rebuilt.iter().find(is_same) else { return };
         binary.clone_from(&new.binary);
-        if let (Some(job), Some(new)) = (unchanged, &new.unchanged) {
-            job.optimised.clone_from(&new.optimised);
-        }
     }
 
     /// The name for people, unique in a workspace: binary and test.

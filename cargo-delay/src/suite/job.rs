@@ -12,7 +12,7 @@ use delay_formats::{coverage::Conditions, trace::TestName};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeSet,
-    env, fs, io,
+    env, io,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
 };
@@ -54,8 +54,10 @@ pub(crate) struct Job {
     pub(crate) is_verbose: bool,
     /// If the run has a budget.
     pub(crate) turn: Option<Turn>,
-    /// Present if the test may ask for more crates to be optimised.
-    pub(crate) optimised: Option<Optimised>,
+    /// The crates that are optimised already. `None` if the build cannot optimise further ones.
+    pub(crate) hot_crates: Option<BTreeSet<String>>,
+    /// The test has had a turn before this one, so it cannot ask for another.
+    pub(crate) was_postponed: bool,
     /// A trace to step through, in place of the runner's request.
     pub(crate) attach: Option<(PathBuf, AttachArgs)>,
     /// The locked version, if the binary has a newer one.
@@ -103,28 +105,6 @@ pub(crate) struct Policy {
     pub(crate) expects_failure: bool,
     /// The search goes on after a failure.
     pub(crate) wants_all_findings: bool,
-}
-
-/// The dependencies that the test binary was built to have optimised.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Optimised {
-    pub(crate) crates: BTreeSet<String>,
-    /// The directory with a file for each crate that the next build is to optimise.
-    pub(crate) list: PathBuf,
-    /// False in the build for `--check-memory`, which optimises no crate.
-    pub(crate) has_effect: bool,
-}
-
-impl Optimised {
-    pub(crate) fn read(list: PathBuf) -> Self {
-        let names = fs::read_dir(&list).into_iter().flatten().flatten().map(|entry| entry.file_name());
-        Self { crates: names.filter_map(|name| name.into_string().ok()).collect(), list, has_effect: true }
-    }
-
-    /// The crates that tests have asked for since the build.
-    pub(crate) fn requested(&self) -> Vec<String> {
-        Self::read(self.list.clone()).crates.difference(&self.crates).cloned().collect()
-    }
 }
 
 /// The place of a test in its round.

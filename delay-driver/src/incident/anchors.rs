@@ -39,7 +39,7 @@ fn likeness(anchor: Label, step: Label) -> Option<Likeness> {
 /// The ways to add `saved` after the deviations of a narrated `execution`. A step can appear with several ranks.
 /// `is_choice` says that `saved` is no delay, but an outcome such as a fault or a short read.
 pub(super) fn picks(saved: &Deviation, is_choice: bool, execution: &Execution) -> Vec<Pick> {
-    let branches: Vec<Branch> = execution.items(Fact::Branches).filter_map(|it| it.parse().ok()).collect();
+    let branches: Vec<Branch> = execution.values(Fact::Branches).collect();
     let mut offers = HashMap::<_, Vec<u32>>::new();
     for Branch { deviation: Deviation { process, label, nth, alternative }, .. } in &branches {
         offers.entry((process.clone(), *label, *nth)).or_default().push(*alternative);

@@ -223,7 +223,7 @@ impl Minimiser<'_> {
             return Ok(schedule);
         }
         let execution = self.driver.run_to_end(&schedule)?;
-        for Branch { after, .. } in execution.items(Fact::Crashes).filter_map(|crash| crash.parse().ok()) {
+        for Branch { after, .. } in execution.values(Fact::Crashes) {
             let taken = execution.taken.get(after).map(|taken| &taken.deviation);
             let Some(crash) = schedule.deviations.iter().position(|it| Some(it) == taken) else { continue };
             for alternative in 1..schedule.deviations[crash].alternative.min(SIMPLE_STATES) {

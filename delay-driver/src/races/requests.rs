@@ -327,9 +327,9 @@ impl Racer<'_> {
             return work(self);
         }
         self.driver.runner.renew_deadline();
-        let own = self.driver.begin_own_time(SCENARIO_TIME);
+        let used = self.driver.begin_own_time(SCENARIO_TIME);
         let result = work(self);
-        self.driver.end_own_time(own);
+        self.driver.end_own_time(used);
         result
     }
 

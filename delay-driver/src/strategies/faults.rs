@@ -64,8 +64,8 @@ impl Strategy for Faults {
 
     fn learn(&mut self, shared: &mut Shared, _: &Schedule, execution: &Execution) {
         if shared.coverage.schedules == 1 && shared.max_delays > 0 && !shared.is_side_search() {
-            self.points = execution.items(Fact::FaultPoints).filter_map(|point| point.parse().ok()).collect();
-            shared.coverage.crash_points = execution.crash_points();
+            self.points = execution.values(Fact::FaultPoints).collect();
+            shared.coverage.crash_points = execution.value(Fact::CrashPoints).unwrap_or(0);
             (0..self.points.len()).for_each(|point| self.add_turn(point, 1));
         }
         match self.running.take() {

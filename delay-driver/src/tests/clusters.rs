@@ -76,6 +76,10 @@ fn only_much_work_is_worth_a_fast_build() {
         (100_000, samples(1_000), true),
     ] {
         let mut driver = Driver::new(Fake { steps, ..cluster(20) }, Budget { may_ask_for_fast_build: true, ..budget });
-        assert_eq!(matches!(survey(&mut driver, &[]), Err(Stop::NeedsFastBuild)), asks, "{steps} steps, {budget:?}");
+        assert_eq!(
+            matches!(survey(&mut driver, &[]), Err(Stop::Postponed { needs_fast_build: true })),
+            asks,
+            "{steps} steps, {budget:?}"
+        );
     }
 }

@@ -60,9 +60,12 @@ pub enum Event {
     /// What the test reached, if the request asked for it.
     Reach(Reach),
     /// This was a first look, and the test wants another turn. Only cargo-delay's own explorer of unchanged tests sends it.
-    Postponed,
-    /// The postponed test wants a fast build of its binary for its random incidents.
-    NeedsFastBuild,
+    Postponed {
+        /// The crates in which the test spends its time, and that should be optimised first.
+        hot_crates: Vec<String>,
+        /// The test wants a fast build of its binary for its random incidents.
+        needs_fast_build: bool,
+    },
     /// A random incident has failed, and is now being minimised.
     Failing(Failing),
     /// What a finding of an unchanged test has in common with those of other tests that have the same cause.

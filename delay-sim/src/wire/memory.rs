@@ -16,7 +16,3 @@ record! {
         writes: bool,
     }
 }
-
-impl Culprit {
-    pub const NONE: Self = Self { address: 0, thread: 0, epoch: 0, writes: false };
-}

@@ -32,7 +32,9 @@ pub mod delay {
 
 named! {
     /// Which waits take real time once the test has a server or a child process. Waits for an answer always do.
+    #[derive(Default)]
     Pace {
+        #[default]
         Virtual = "virtual",
         /// Sleeps take real time, and the time of a slow request passes on the test's clock.
         Sleeps = "sleeps",
@@ -95,7 +97,7 @@ record! {
 
 record! {
     /// How far an execution may go, and what it tells.
-    #[derive(Copy)]
+    #[derive(Copy, Default)]
     Limits ',' {
         steps: u32,
         /// Of real time.
@@ -124,7 +126,7 @@ record! {
 }
 
 /// One execution.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Schedule {
     pub settings: Settings,
     pub seed: u64,

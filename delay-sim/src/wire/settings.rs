@@ -113,6 +113,12 @@ pub struct Settings {
     pub incident: Option<Incident>,
 }
 
+impl Default for Settings {
+    fn default() -> Self {
+        Self::new(Vec::new(), Vec::new())
+    }
+}
+
 impl Settings {
     /// What the text begins with. Saved traces hold it, also those of tests without tokio.
     pub const PREFIX: &str = "tokio ";

@@ -15,19 +15,19 @@ use crate::{
     build::{self, binary::TestBinary, instrument, kind::BuildKind, workspace::Workspace, wrapped::Wrapped},
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
-    suite::job::Optimised,
 };
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
 use simulator::Simulator;
-use std::{ffi::OsString, path::Path};
+use std::{collections::BTreeSet, ffi::OsString, path::Path};
 
 /// The result of a build.
 pub(super) struct Built {
     pub(super) binaries: Vec<TestBinary>,
     /// The locked version of tokio, if the binaries have a newer one.
     pub(super) replaced_tokio: Option<String>,
-    pub(super) optimised: Optimised,
+    /// The crates that are optimised. `None` in the build for `--check-memory`, which optimises no crate.
+    pub(super) hot_crates: Option<BTreeSet<String>>,
     /// The names of all libraries in the build.
     pub(super) libraries: Vec<String>,
     /// In a build for `--check-memory`: whether std has its hooks, or else why not.
@@ -52,13 +52,14 @@ pub(super) fn build(
     let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, directory, arguments)?;
     let memory_hooks = arguments.checks_memory.then(|| memory::prepare_std(directory, &workspace.config, toolchain));
     let kind = if memory_hooks == Some(Ok(())) { BuildKind::Memory } else { BuildKind::Ordinary };
+    let listed = arguments.slow.crates.iter().try_for_each(|krate| optimise::add_to_list(directory, krate));
+    listed.map_err(|error| Error::File { path: directory.clone(), error })?;
     let cargo = |kind: BuildKind, arguments: &CargoArgs| {
         let mut command = wrapped.cargo(packages, arguments, output);
         kind.select(&mut command, arguments);
         command.env(rustc::HOST_FLAGS_ENV, workspace.config.host_rustflags.join(rustc::FLAG_SEPARATOR));
         command.envs(libraries::variables());
-        let hot = Optimised::read(optimise::list(directory)).crates;
-        command.envs(hot.iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
+        command.envs(optimise::listed(directory).iter().map(|krate| (optimise::variable(krate), optimise::HOT)));
         command
     };
     let simulator = Simulator { directory, config: &workspace.config, toolchain, arguments };
@@ -73,7 +74,7 @@ pub(super) fn build(
             eprintln!("note: {} is a procedural macro, whose unit tests are left out", binary.id);
         }
     }
-    let slow: Vec<_> = binaries.iter().filter(|binary| arguments.fast_binaries.contains(&binary.id)).collect();
+    let slow: Vec<_> = binaries.iter().filter(|binary| arguments.slow.binaries.contains(&binary.id)).collect();
     let build_fast = || fast::build(workspace, &slow, arguments, |it| cargo(BuildKind::Fast, it));
     if !slow.is_empty() && BuildKind::Fast.with_heartbeat(output, build_fast).is_err() {
         eprintln!("warning: the fast build has failed, so random incidents run in the ordinary build, which is slower");
@@ -84,12 +85,11 @@ pub(super) fn build(
     for binary in &mut binaries {
         binary.variables.retain(|(name, _)| name != build::INSTA_OUTPUT);
     }
-    // The build may have added to the list.
-    let optimised = Optimised { has_effect: kind == BuildKind::Ordinary, ..Optimised::read(optimise::list(directory)) };
     Ok(Built {
         binaries,
         replaced_tokio: lockfile.replaced_tokio.clone(),
-        optimised,
+        // The build may have added to the list.
+        hot_crates: (kind == BuildKind::Ordinary).then(|| optimise::listed(directory)),
         libraries: products.libraries.into_keys().collect(),
         memory_hooks,
     })

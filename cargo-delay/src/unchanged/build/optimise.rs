@@ -13,11 +13,11 @@ use crate::build::{instrument, wrapper};
 use delay_binaries::code_map::demangle;
 use serde::Deserialize;
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     ffi::OsString,
     fs::{self, File},
     io::{self, BufRead, BufReader, Write as _},
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Output},
 };
 
@@ -36,8 +36,15 @@ pub(super) fn variable(krate: &str) -> String {
 }
 
 /// The directory with a file for each hot crate.
-pub(super) fn list(directory: &Path) -> PathBuf {
-    directory.join("build/hot-crates")
+const LIST: &str = "build/hot-crates";
+
+pub(super) fn listed(directory: &Path) -> BTreeSet<String> {
+    let entries = fs::read_dir(directory.join(LIST)).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
+}
+
+pub(super) fn add_to_list(directory: &Path, krate: &str) -> io::Result<()> {
+    fs::create_dir_all(directory.join(LIST)).and_then(|()| fs::write(directory.join(LIST).join(krate), ""))
 }
 
 /// Whether a package's `manifest` shows that it only computes: by its categories on crates.io, and because it wraps no C library.

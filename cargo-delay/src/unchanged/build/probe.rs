@@ -3,9 +3,7 @@
 use super::rustc::LIBRARY;
 use crate::build::proof::{Access, Observed, Probe, SIMULATOR_PROBE};
 use delay_binaries::{code_map, hooks, own_code::OwnCode};
-use delay_sim::wire::{
-    Culprit, FUNCTIONS_EXTENSION, ForcedSelect, Kind, Limits, MAP_ENV, OUTPUT_ENV, Pace, Reply, Schedule, Settings,
-};
+use delay_sim::wire::{FUNCTIONS_EXTENSION, Kind, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule, Settings};
 use std::{
     fs,
     io::{self, BufRead as _, BufReader, Write as _},
@@ -24,21 +22,9 @@ pub(super) const PROBE: Probe = Probe {
 };
 
 /// The probe reaches the limit on real time only if one of its waits bypasses the simulator.
-const LIMITS: Limits = Limits {
-    steps: 1_000_000,
-    milliseconds: 60_000,
-    memory: 1 << 30,
-    stop: 0,
-    is_narrated: true,
-    is_proving: false,
-    is_profiled: false,
-    forced_select: ForcedSelect { nth: 0, branch: 0 },
-    pace: Pace::Virtual,
-    patience: 0,
-    probe: 0,
-    keeps_start: false,
-    watched: Culprit::NONE,
-};
+fn limits() -> Limits {
+    Limits { steps: 1_000_000, milliseconds: 60_000, memory: 1 << 30, is_narrated: true, ..Limits::default() }
+}
 
 fn run(executable: &Path, mut command: Command) -> io::Result<Observed> {
     let [map, output] = ["code-map", "output"].map(|extension| executable.with_extension(extension));
@@ -55,7 +41,7 @@ fn run(executable: &Path, mut command: Command) -> io::Result<Observed> {
     let (mut requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
     let schedule = Schedule::new(Settings::new(Vec::new(), Vec::new()), 0, Vec::new());
     // If the probe has ended already, its missing output fails the proof.
-    _ = requests.write_all(schedule.request(LIMITS).as_bytes());
+    _ = requests.write_all(schedule.request(limits()).as_bytes());
     let mut accesses = Vec::new();
     for line in BufReader::new(replies).lines().map_while(Result::ok) {
         match Reply::parse(&line) {

@@ -147,8 +147,7 @@ fn is_hot_from_the_start(words: &[OsString], directory: &Path) -> io::Result<boo
     let is_hot =
         fs::read_to_string(package.join("Cargo.toml")).is_ok_and(|manifest| optimise::only_computes(&manifest));
     if is_hot {
-        fs::create_dir_all(optimise::list(directory))?;
-        fs::write(optimise::list(directory).join(value(words, "--crate-name").unwrap_or_default()), "")?;
+        optimise::add_to_list(directory, value(words, "--crate-name").unwrap_or_default())?;
     }
     Ok(is_hot)
 }

@@ -29,49 +29,29 @@ pub(super) struct Connection {
     start: Option<Start>,
 }
 
-/// A new directory for [`Connection::open`]. All have names of one length, so that executions have the same addresses.
+/// A new `TMPDIR`. All have names of one length, so that executions have the same addresses.
 pub(super) fn temporary_directory(scratch: &Path) -> io::Result<TempDir> {
     tempfile::Builder::new().prefix("").tempdir_in(scratch)
 }
 
-/// A test binary that is stopped before its `main`. It is killed when this value is dropped.
-pub(super) struct Process {
-    pub(super) child: Child,
-    pub(super) connection: Connection,
-}
-
-impl Process {
-    pub(super) fn start(command: &mut Command, temporary: TempDir) -> io::Result<Self> {
-        Connection::open(command, temporary).map(|(child, connection)| Self { child, connection })
-    }
-
-    /// As [`Connection::ask`], but a missing answer is an error. `runner` is what cargo starts the binary with.
-    pub(super) fn ask(&mut self, schedule: &Schedule, limits: Limits, runner: &[String]) -> io::Result<Execution> {
-        if let Some(execution) = self.connection.ask(schedule, limits)? {
-            return Ok(execution);
-        }
-        let cause = runner.first().map_or_else(String::new, |runner| {
-            format!(". Does cargo's runner `{runner}` pass on the environment, standard input and standard output?")
-        });
-        let status = self.child.wait()?;
-        Err(io::Error::other(format!("the simulator in the test binary does not answer ({status}){cause}")))
-    }
-}
+/// A process that is killed when this value is dropped.
+pub(super) struct Process(pub(super) Child);
 
 impl Drop for Process {
     fn drop(&mut self) {
-        let _ = self.child.kill().and_then(|()| self.child.wait());
+        let _ = self.0.kill().and_then(|()| self.0.wait());
     }
 }
 
 impl Connection {
-    /// Starts the test binary, which stops before its `main`. The caller has to end the child.
-    pub(super) fn open(command: &mut Command, temporary: TempDir) -> io::Result<(Child, Self)> {
+    /// Starts the test binary, which stops before its `main`. `scratch` is the temporary directory of the run.
+    pub(super) fn open(command: &mut Command, scratch: &Path) -> io::Result<(Process, Self)> {
+        let temporary = temporary_directory(scratch)?;
         let output = temporary.path().with_extension("output");
         command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
-        Ok((child, Self { requests, replies: BufReader::new(replies), output, temporary, start: None }))
+        Ok((Process(child), Self { requests, replies: BufReader::new(replies), output, temporary, start: None }))
     }
 
     /// Runs a `schedule` from a kept start if the `limits` and the test allow that, and otherwise from `main`. Returns `None` if the
@@ -89,10 +69,8 @@ impl Connection {
         }
         self.empty_directory()?;
         let execution = self.send(&schedule.request(limits))?;
-        let Some(inodes) = execution.as_ref().and_then(|it| it.facts.get(&Fact::KeepsStart)) else {
-            return Ok(execution);
-        };
-        let in_use = inodes.split(' ').filter_map(|inode| inode.parse().ok()).collect();
+        let Some(paused) = execution.as_ref().filter(|it| it.has(Fact::KeepsStart)) else { return Ok(execution) };
+        let in_use = paused.values(Fact::KeepsStart).collect();
         let directory = SavedDirectory::save(self.temporary.path(), &in_use).ok();
         self.start = Some(Start { schedule: schedule.clone(), directory });
         self.send(&schedule.request(limits))

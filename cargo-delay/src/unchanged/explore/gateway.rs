@@ -133,7 +133,7 @@ impl<'a> Gateway<'a> {
             return Ok(());
         }
         self.knows_databases = true;
-        self.access.disposable = execution.items(Fact::Disposable).filter_map(|origin| origin.parse().ok()).collect();
+        self.access.disposable = execution.values(Fact::Disposable).collect();
         self.save()
     }
 

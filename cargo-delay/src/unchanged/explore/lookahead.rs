@@ -2,15 +2,15 @@
 //!
 //! The search still takes one result after another, so the number of cores changes only its speed.
 
-use super::connection::{self, Connection};
+use super::connection::{Connection, Process};
 use crate::run::idle_cores::{self, Core};
 use delay_driver::execution::Execution;
 use delay_sim::wire::{End, Fact, Limits, Schedule};
 use std::{
     collections::VecDeque,
     io,
-    path::{Path, PathBuf},
-    process::{Child, Command},
+    path::Path,
+    process::Command,
     sync::{
         Arc, Mutex, Weak,
         mpsc::{self, Receiver, Sender},
@@ -36,7 +36,7 @@ struct Workers {
     orders: Option<Sender<Order>>,
     /// Only the threads own the queue. So once all of them have ended, nobody waits for an order that is left.
     queue: Weak<Mutex<Receiver<Order>>>,
-    running: Vec<(Child, JoinHandle<Option<()>>)>,
+    running: Vec<(Process, JoinHandle<Option<()>>)>,
     cores: Vec<Core>,
     /// The schedules that have been ordered and not taken, oldest first.
     pending: VecDeque<(Schedule, Limits, Receiver<Execution>)>,
@@ -53,7 +53,7 @@ impl Workers {
 
     fn add(&mut self, command: &mut Command, scratch: &Path) -> io::Result<()> {
         let queue = self.queue.upgrade().ok_or(io::ErrorKind::BrokenPipe)?;
-        let (child, mut connection) = Connection::open(command, connection::temporary_directory(scratch)?)?;
+        let (child, mut connection) = Connection::open(command, scratch)?;
         let work = move || {
             loop {
                 let order = queue.lock().ok()?.recv().ok()?;
@@ -70,8 +70,8 @@ impl Workers {
 impl Drop for Workers {
     fn drop(&mut self) {
         (self.orders, self.pending) = Default::default();
-        for (mut child, thread) in self.running.drain(..) {
-            let _ = child.kill().and_then(|()| child.wait());
+        for (process, thread) in self.running.drain(..) {
+            drop(process);
             let _ = thread.join();
         }
     }
@@ -79,40 +79,35 @@ impl Drop for Workers {
 
 /// The workers of one test, if it has any at present.
 pub(super) struct Lookahead {
-    scratch: PathBuf,
     workers: Option<Workers>,
     /// When to look for another idle core. `None` after the machine has had no room for a worker.
     next_claim: Option<Instant>,
 }
 
 impl Lookahead {
-    /// `scratch` is the temporary directory of the run.
-    pub(super) fn new(scratch: &Path) -> Self {
-        Self { scratch: scratch.to_owned(), workers: None, next_claim: Some(Instant::now()) }
+    pub(super) fn new() -> Self {
+        Self { workers: None, next_claim: Some(Instant::now()) }
     }
 
-    fn claim_core(&mut self, command: &mut Command) -> io::Result<()> {
-        let Self { scratch, workers, .. } = self;
+    fn claim_core(&mut self, command: &mut Command, scratch: &Path) -> io::Result<()> {
         let Some(core) = idle_cores::claim(scratch) else { return Ok(()) };
-        let workers = match workers {
-            Some(workers) => workers,
-            None => workers.insert(Workers::start(command, scratch)?),
-        };
+        let workers = self.workers.take().map_or_else(|| Workers::start(command, scratch), Ok)?;
+        let workers = self.workers.insert(workers);
         workers.add(command, scratch).map(|()| workers.cores.push(core))
     }
 
-    /// Orders the `upcoming` schedules, if a core is idle. `command` starts the test binary in the simulator. All processes of the
-    /// test together may have this much `memory`.
+    /// Orders the `upcoming` schedules, if a core is idle. `command` starts the test binary in the simulator, and `scratch` is the
+    /// temporary directory of the run. All processes of the test together may have this much `memory`.
     pub(super) fn begin(
         &mut self,
-        command: impl FnOnce() -> Command,
+        (command, scratch): (impl FnOnce() -> Command, &Path),
         upcoming: &dyn Fn(u64) -> Schedule,
         limits: Limits,
         memory: u64,
     ) {
         let has_room = self.workers.as_ref().map_or(1, |it| it.running.len() as u64) < memory / BYTES_PER_WORKER;
         if has_room && self.next_claim.is_some_and(|time| time <= Instant::now()) {
-            self.next_claim = self.claim_core(&mut command()).ok().map(|()| Instant::now() + CLAIM_EVERY);
+            self.next_claim = self.claim_core(&mut command(), scratch).ok().map(|()| Instant::now() + CLAIM_EVERY);
         }
         let Some(Workers { orders: Some(orders), running, pending, .. }) = &mut self.workers else { return };
         let memory = limits.memory.min(memory / 2 / running.len() as u64);
@@ -165,10 +160,10 @@ mod tests {
             command
         };
         idle_cores::offer(scratch.path(), 0..idle);
-        let (mut lookahead, limits) = (Lookahead::new(scratch.path()), Budget::default().limits(Duration::MAX));
-        let schedule = |seed| Schedule::new(Settings::new(Vec::new(), Vec::new()), seed, Vec::new());
+        let (mut lookahead, limits) = (Lookahead::new(), Budget::default().limits(Duration::MAX));
+        let schedule = |seed| Schedule::new(Settings::default(), seed, Vec::new());
         let is_answered = |&seed: &u64| {
-            lookahead.begin(command, &|ahead| schedule(seed + ahead), limits, memory);
+            lookahead.begin((command, scratch.path()), &|ahead| schedule(seed + ahead), limits, memory);
             lookahead.take(&schedule(seed), limits).is_some_and(|it| u64::from(it.totals.steps) == seed)
         };
         let count = (0..200).take_while(is_answered).count();

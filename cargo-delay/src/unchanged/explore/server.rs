@@ -1,8 +1,7 @@
 //! Has the test binary run one schedule after another.
 
 use super::{
-    connection,
-    connection::Process,
+    connection::{Connection, Process},
     gateway::Gateway,
     lazy_names::LazyNames,
     lookahead::Lookahead,
@@ -43,7 +42,7 @@ const PROGRESS_EVERY_MS: u64 = 200;
 /// The test binary, stopped before its `main`.
 pub(super) struct Server {
     /// The ordinary build and the fast build by their paths, each from its first schedule on.
-    processes: HashMap<PathBuf, Process>,
+    processes: HashMap<PathBuf, (Process, Connection)>,
     /// The fast build, if there is one that is up to date.
     pub(super) fast_build: Option<PathBuf>,
     /// The temporary directory of the run.
@@ -105,10 +104,10 @@ impl Server {
             processes: HashMap::new(),
             fast_build: fast::find(&job.binary),
             scratch: scratch.to_owned(),
-            lookahead: Some(Lookahead::new(scratch)),
+            lookahead: Some(Lookahead::new()),
             job,
             names: LazyNames::default(),
-            gateway: Gateway::new(job, connection::temporary_directory(scratch)?.path().with_extension("access"))?,
+            gateway: Gateway::new(job, tempfile::NamedTempFile::with_suffix_in(".access", scratch)?.path().into())?,
             files: UserFiles::of(job, scratch)?,
             lock: WorkspaceLock::of(job)?,
             waited: Duration::ZERO,
@@ -167,15 +166,21 @@ impl Server {
 
     /// Has the process of a `binary` run a `schedule`. Starts that process with the present places if there is none.
     fn ask(&mut self, binary: &Path, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-        let process = match self.processes.entry(binary.to_owned()) {
+        let Self { processes, job, gateway, files, scratch, .. } = self;
+        let (Process(child), connection) = match processes.entry(binary.to_owned()) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => {
-                let mut command = serving(self.job, binary, &self.gateway, &self.files);
-                entry.insert(Process::start(&mut command, connection::temporary_directory(&self.scratch)?)?)
-            }
+            Entry::Vacant(entry) => entry.insert(Connection::open(&mut serving(job, binary, gateway, files), scratch)?),
         };
-        let output = limits.is_narrated.then(|| process.connection.new_output()).transpose()?;
-        let mut execution = process.ask(schedule, limits, &self.job.runner)?;
+        let output = limits.is_narrated.then(|| connection.new_output()).transpose()?;
+        let Some(mut execution) = connection.ask(schedule, limits)? else {
+            let cause = job.runner.first().map_or_else(String::new, |runner| {
+                format!(". Does cargo's runner `{runner}` pass on the environment, standard input and standard output?")
+            });
+            return Err(io::Error::other(format!(
+                "the simulator in the test binary does not answer ({}){cause}",
+                child.wait()?
+            )));
+        };
         output.map(|file| file.take(OUTPUT_BYTES_MAX).read_to_end(&mut execution.output)).transpose()?;
         Ok(execution)
     }
@@ -217,9 +222,11 @@ impl Runner for Server {
 
     fn run_ahead(&mut self, upcoming: &dyn Fn(u64) -> Schedule, limits: Limits, allowed: &[Shortcut]) {
         let (binary, limits) = self.way(&upcoming(0), limits, allowed);
-        let Self { lookahead: Some(lookahead), terms: Some(terms), job, gateway, files, .. } = self else { return };
+        let Self { lookahead: Some(lookahead), terms: Some(terms), job, gateway, files, scratch, .. } = self else {
+            return;
+        };
         if allowed.contains(&Shortcut::Cores) {
-            lookahead.begin(|| serving(job, &binary, gateway, files), upcoming, limits, terms.memory_bytes);
+            lookahead.begin((|| serving(job, &binary, gateway, files), scratch), upcoming, limits, terms.memory_bytes);
         }
     }
 

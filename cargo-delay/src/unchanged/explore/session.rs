@@ -72,10 +72,10 @@ impl Session {
         Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names, is_postponed: false })
     }
 
-    /// Asks the runner to start the test again in a later round.
-    pub(super) fn postpone(&mut self) {
+    /// Asks the runner to start the test again in a later round, after any better build that the test asks for.
+    pub(super) fn postpone(&mut self, hot_crates: Vec<String>, needs_fast_build: bool) {
         self.is_postponed = true;
-        self.emitter.send(Event::Postponed);
+        self.emitter.send(Event::Postponed { hot_crates, needs_fast_build });
     }
 
     /// Does `work` as if no finding were accepted.

@@ -52,7 +52,7 @@ pub(super) fn has_used_server_to_the_end(execution: &Execution) -> bool {
 
 /// The databases that an execution has created or dropped, in order.
 pub(super) fn databases(execution: &Execution) -> impl Iterator<Item = Database> {
-    execution.items(Fact::Databases).filter_map(|item| item.parse().ok())
+    execution.values(Fact::Databases)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -19,6 +19,7 @@ use std::{env, io, slice, time::UNIX_EPOCH};
 const STRATEGIES_ENV: &str = "CARGO_DELAY_STRATEGIES";
 
 const NO_TIME: &str = "not explored: the run had no time left for this test (see --run-budget)";
+const NOT_OPTIMISED: &str = "not explored: the run has ended before the code of the test was optimised";
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
 /// valid, and runs that follow each other mostly save the same traces.
@@ -44,13 +45,11 @@ impl Session {
         }
         survey.accepted_races.clone_from(&self.job.policy.accepted_races);
         survey.wants_all_findings = self.job.policy.wants_all_findings;
-        self.driver.budget.may_ask_for_fast_build =
-            self.job.optimised.is_some() && self.driver.runner.fast_build.is_none();
-        if self.requests_optimisation(&survey.first)? {
-            self.postpone();
-            return Ok(
-                self.inconclusive("not explored: the run has ended before the test's dependencies were optimised")
-            );
+        self.driver.budget.may_ask_for_fast_build = !self.job.was_postponed && self.driver.runner.fast_build.is_none();
+        let hot_crates = self.hot_crates(&survey.first)?;
+        if !hot_crates.is_empty() {
+            self.postpone(hot_crates, false);
+            return Ok(self.inconclusive(NOT_OPTIMISED));
         }
         // While the test has waited for its server, the others have used up some of the run's time.
         if let Some(turn) = self.job.turn.filter(|_| self.driver.runner.gateway.used().next().is_some()) {
@@ -151,14 +150,9 @@ impl Session {
                     Ended { verdict: self.risk_verdict(&finding), ..open }
                 })
             }
-            Stop::Postponed => {
-                self.postpone();
-                Ok(self.inconclusive(NO_TIME))
-            }
-            Stop::NeedsFastBuild => {
-                self.emitter.send(Event::NeedsFastBuild);
-                self.postpone();
-                Ok(self.inconclusive("not explored: the run has ended before the test was optimised"))
+            Stop::Postponed { needs_fast_build } => {
+                self.postpone(Vec::new(), needs_fast_build);
+                Ok(self.inconclusive(if needs_fast_build { NOT_OPTIMISED } else { NO_TIME }))
             }
             Stop::Error(error) => Err(error),
         }
@@ -188,7 +182,7 @@ impl Session {
     /// The result of a test whose searches have found risks at most.
     fn conclude(&mut self, mut survey: Survey) -> io::Result<Ended> {
         if survey.is_postponed {
-            self.postpone();
+            self.postpone(Vec::new(), false);
         }
         let policy = &self.job.policy;
         let wants_checks = policy.settings.parse().is_ok_and(|settings: Settings| settings.checks_memory());

@@ -137,7 +137,9 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
     sharing("").says(&["PASS", "85 incidents began from a copy"]).does_not_say("failed only");
     sharing("times").says(&["PASS", "failed only when it began from a copy"]);
     let differing = with_link("differ", "test waits_for_its --samples 400 --without risks -v");
-    differing.says(&["OPEN", "the fast build ran", "did not repeat in the ordinary build"]).does_not_say("Optimising");
+    differing
+        .says(&["OPEN", "ran in the fast build", "did not repeat in the ordinary build"])
+        .does_not_say("Optimising");
 }
 
 fn check_that_forks_and_crashes_spare_the_users_files(project: &Project) {

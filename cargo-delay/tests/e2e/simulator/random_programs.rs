@@ -6,7 +6,7 @@
 //! `RANDOM_PROGRAMS=1000` runs more programs than the default.
 
 use crate::support::{project::Project, simulator::Simulator};
-use delay_sim::wire::{Culprit, Explorer, ForcedSelect, Limits, Pace, Reply, Schedule, Settings, mix};
+use delay_sim::wire::{Explorer, Limits, Reply, Schedule, Settings, mix};
 use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,
@@ -21,24 +21,12 @@ const SCHEDULES_PER_PROGRAM: usize = 4;
 const OPERATIONS: usize = 20;
 
 /// As in a search. The replies hold a digest of all events, and the deviations that could be added.
-const SEARCHING: Limits = Limits {
-    steps: 1_000_000,
-    milliseconds: 600_000,
-    memory: 1 << 30,
-    stop: 0,
-    is_narrated: false,
-    is_proving: false,
-    is_profiled: false,
-    forced_select: ForcedSelect { nth: 0, branch: 0 },
-    pace: Pace::Virtual,
-    patience: 0,
-    probe: 0,
-    keeps_start: false,
-    watched: Culprit::NONE,
-};
+fn searching() -> Limits {
+    Limits { steps: 1_000_000, milliseconds: 600_000, memory: 1 << 30, ..Limits::default() }
+}
 
 /// As for a report. The replies hold each event, and the process ends afterwards.
-const NARRATED: Limits = Limits { is_narrated: true, ..SEARCHING };
+const NARRATED: Limits = Limits { is_narrated: true, ..searching() };
 
 /// One schedule of one program.
 #[derive(Clone, Debug)]
@@ -109,7 +97,7 @@ fn sample(interpreter: &mut Interpreter, program: u64) -> Vec<(Case, Execution)>
     let mut case = Case { program, schedule: Schedule::new(settings, program, Vec::new()) };
     let mut samples = Vec::new();
     for _ in 0..SCHEDULES_PER_PROGRAM {
-        let execution = interpreter.run_fresh(&case, SEARCHING);
+        let execution = interpreter.run_fresh(&case, searching());
         let candidates: Vec<_> = (execution.replies.iter())
             .filter_map(|reply| if let Reply::Candidate(candidate) = reply { Some(candidate.clone()) } else { None })
             .collect();
@@ -163,14 +151,14 @@ fn each_schedule_gives_the_same_events_in_a_reused_process_as_in_a_fresh_one() {
 
     // One process runs all schedules.
     for (case, fresh) in &samples {
-        assert_same(case, fresh, &interpreter.run_reused(case, SEARCHING));
+        assert_same(case, fresh, &interpreter.run_reused(case, searching()));
     }
 
     // A narrated execution is the last of its process, so each needs a process of its own, which runs another schedule first.
     for ((case, _), (predecessor, _)) in samples.iter().zip(samples.iter().cycle().skip(1)) {
         let fresh = interpreter.run_fresh(case, NARRATED);
         assert!(fresh.replies.iter().any(|reply| matches!(reply, Reply::Event(_))), "{case:?} has no events");
-        interpreter.run_fresh(predecessor, SEARCHING);
+        interpreter.run_fresh(predecessor, searching());
         assert_same(case, &fresh, &interpreter.run_reused(case, NARRATED));
     }
 }

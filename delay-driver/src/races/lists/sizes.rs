@@ -202,7 +202,7 @@ impl Sizes {
 
     /// Returns whether the baseline's sizes have had all their pairs.
     pub(super) fn race_baseline_sizes(&mut self, racer: &mut Racer<'_>) -> Result<bool, Stop> {
-        let own = racer.driver.begin_own_time(Duration::ZERO);
+        let used = racer.driver.begin_own_time(Duration::ZERO);
         self.find_growth(racer)?;
         let (all, first) = (self.known.len(), self.known.len().min(BASELINE_SIZES_MAX));
         self.queue_pairs(racer, 0..first);
@@ -216,7 +216,7 @@ impl Sizes {
         }
         self.queued = first;
         if all > 0 && racer.driver.budget.is_default() && !racer.has_enough() {
-            racer.driver.end_own_time(own);
+            racer.driver.end_own_time(used);
         }
         Ok(true)
     }

@@ -6,25 +6,13 @@ use crate::{
         races::{Touch, Use},
     },
     scheduler::{Scheduler, Wait},
-    wire::{Deviation, ForcedSelect, Kind, Label, Limits, Pace, REVISION, Schedule, Site},
+    wire::{Deviation, Kind, Label, Limits, REVISION, Schedule, Site},
 };
 use std::collections::BTreeMap;
 
-const LIMITS: Limits = Limits {
-    steps: 400_000,
-    milliseconds: 0,
-    memory: 0,
-    stop: 0,
-    is_narrated: false,
-    is_proving: true,
-    is_profiled: false,
-    forced_select: ForcedSelect { nth: 0, branch: 0 },
-    pace: Pace::Virtual,
-    patience: 0,
-    probe: 0,
-    keeps_start: false,
-    watched: crate::wire::Culprit::NONE,
-};
+fn limits() -> Limits {
+    Limits { steps: 400_000, is_proving: true, ..Limits::default() }
+}
 
 /// The addresses of three words.
 pub(crate) const X: usize = 0x100;
@@ -88,7 +76,7 @@ pub(crate) fn start(schedule: Schedule) -> Scheduler {
         /// Only one thread at a time may use a cache of labels.
         static FUNCTIONS: &'static Functions = Box::leak(Box::new(Functions::new(Vec::new())));
     }
-    let mut scheduler = Scheduler::new(schedule, LIMITS, FUNCTIONS.with(|functions| *functions));
+    let mut scheduler = Scheduler::new(schedule, limits(), FUNCTIONS.with(|functions| *functions));
     scheduler.add_thread(Site::default());
     scheduler.history.log.is_open = true;
     switch(&mut scheduler);

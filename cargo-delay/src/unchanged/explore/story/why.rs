@@ -136,7 +136,7 @@ impl<'a> Story<'a> {
 
     /// The last step before `explore_from_here`, or 0.
     fn set_up(&self) -> u32 {
-        self.execution.facts.get(&Fact::SkipsSetUp).and_then(|step| step.parse().ok()).unwrap_or(0)
+        self.execution.value(Fact::SkipsSetUp).unwrap_or(0)
     }
 
     /// What another seed changes in this test.
