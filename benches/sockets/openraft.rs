@@ -5,6 +5,7 @@
 use crate::{
     platform::{File, OpenOptions, TcpListener, TcpStream, sync_dir},
     raft::{Config, decode, encode},
+    workload::count_message,
 };
 use futures_util::{Stream, TryStreamExt};
 use openraft::{
@@ -62,6 +63,7 @@ async fn answer(stream: TcpStream, raft: Raft) -> Option<()> {
     let mut lines = BufReader::new(stream).lines();
     loop {
         let line = lines.next_line().await.ok()??;
+        count_message();
         let response = match decode(&line) {
             Some(request) => encode(&[raft.client_write(request[2]).await.ok()?.data]),
             None => match serde_json::from_str(&line).ok()? {

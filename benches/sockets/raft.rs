@@ -2,7 +2,10 @@
 //!
 //! A message is a line of numbers, the first of which is its kind.
 
-use crate::platform::{File, OpenOptions, TcpListener, TcpStream, sync_dir};
+use crate::{
+    platform::{File, OpenOptions, TcpListener, TcpStream, sync_dir},
+    workload::count_message,
+};
 use std::{
     collections::BTreeMap,
     io::{Read, Write},
@@ -94,6 +97,7 @@ async fn read_from(stream: TcpStream, inputs: mpsc::UnboundedSender<Input>) -> O
     let mut lines = BufReader::new(stream).lines();
     loop {
         let message = decode(&lines.next_line().await.ok()??)?;
+        count_message();
         if matches!(message[0], ADD | GET) {
             let (answer, answered) = oneshot::channel();
             inputs.send((message, Some(answer))).ok()?;

@@ -7,16 +7,30 @@ use crate::{
 use std::{
     cell::Cell,
     collections::BTreeMap,
-    sync::{Arc, Mutex},
+    fs::File,
+    io::Write,
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout},
 };
 
 const ADDS: u64 = 6;
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// The messages that servers have received during the workload. An atomic is a step for `cargo delay`, so timed builds do not count.
+static MESSAGES: AtomicU64 = AtomicU64::new(0);
+
+pub fn count_message() {
+    if cfg!(feature = "count-work") {
+        MESSAGES.fetch_add(1, Relaxed);
+    }
+}
 
 /// Stays with a server until that fails to answer, and then repeats the request at the next one.
 struct Client<'a> {
@@ -55,7 +69,18 @@ pub async fn await_start(servers: &[String]) {
     Client { servers, current: 0, stream: None }.call([GET, 1, 0]).await;
 }
 
+/// With the feature `count-work`, appends the messages and the virtual seconds of this schedule to the file in `WORK_LOG`.
 pub async fn run(servers: &[String]) {
+    let start = cfg!(feature = "count-work").then(|| (MESSAGES.load(Relaxed), Instant::now()));
+    add_and_read(servers).await;
+    if let Some((messages, time)) = start {
+        let line = format!("{} {}\n", MESSAGES.load(Relaxed) - messages, time.elapsed().as_secs_f64());
+        let mut log = File::options().append(true).open(std::env::var_os("WORK_LOG").unwrap()).unwrap();
+        log.write_all(line.as_bytes()).unwrap();
+    }
+}
+
+async fn add_and_read(servers: &[String]) {
     let [mut writer, mut reader] = [0, 1].map(|current| Client { servers, current, stream: None });
     let confirmed = Cell::new(0);
     let write = async {

@@ -1,11 +1,14 @@
 //! How long and how deep a test is searched.
 
-use crate::shares::CLUSTER_INCIDENT_TIME;
 use delay_formats::protocol::Shard;
 use delay_sim::wire::{Explorer, Limits, Pace, mix};
 use std::time::Duration;
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
+
+/// How long the random incidents of a cluster run in addition to the default budget. If they finish early, an incomplete baseline may
+/// use the rest of this time, and gets no other overtime. With a budget that the user has set, the baseline begins after this time.
+pub(crate) const CLUSTER_INCIDENT_TIME: Duration = Duration::from_secs(30);
 
 /// How much longer a test with the default budget may take to complete its baseline. The model allows the same.
 const BASELINE_OVERTIME: Duration = Duration::from_secs(30);

@@ -5,13 +5,8 @@
 //! The match in [`Account::row`] is exhaustive, so a new check or a new kind of risk does not compile without a row.
 
 use crate::{
-    driver::Driver,
-    random_incidents,
-    risk::Risk,
-    search::Searched,
-    shortcuts::{Difference, Shortcut},
-    strategies::Coverage,
-    survey::Survey,
+    driver::Driver, execution::Shortcut, random_incidents, risk::Risk, search::Searched, shortcuts::Difference,
+    strategies::Coverage, survey::Survey,
 };
 use Remark::{Claim, Detail, Note, Open};
 use delay_formats::numbers::{count, grouped};
@@ -133,7 +128,7 @@ impl Account<'_> {
         let Survey { first, requested, races, .. } = survey;
         match check {
             Check::Connections => {
-                row.add(Open, driver.outside.refusal.iter().map(|why| format!("under some schedules {why}")))
+                row.add(Open, driver.outside.refusal.iter().map(|why| format!("under some schedules {why}")));
             }
             Check::Shortcut(shortcut) => self.shortcut(&mut row, shortcut),
             Check::Faults => self.faults(&mut row),
@@ -146,7 +141,7 @@ impl Account<'_> {
             Check::Incidents => self.incidents(&mut row),
             Check::Baseline => self.baseline(&mut row),
             Check::Risk(Risk::Flavor) => {
-                self.searches(&mut row, survey.multi_thread_search(), "on several threads, ", &[Risk::Flavor])
+                self.searches(&mut row, survey.multi_thread_search(), "on several threads, ", &[Risk::Flavor]);
             }
             Check::Risk(Risk::SlowTasks | Risk::Cancellation) => {
                 let is_skipped =
@@ -160,7 +155,7 @@ impl Account<'_> {
                 self.searches(&mut row, &survey.yields, "with forced yields, ", &[Risk::Yields]);
             }
             Check::Risk(Risk::DataRace | Risk::WeakMemory) => {
-                self.searches(&mut row, &survey.memory, "with --check-memory, ", &Risk::MEMORY)
+                self.searches(&mut row, &survey.memory, "with --check-memory, ", &Risk::MEMORY);
             }
             // The rows of the baseline, of the incidents and of the requests cover these.
             Check::Risk(Risk::ShortIo | Risk::TaskPanics | Risk::Outages | Risk::Requests) => {}
@@ -207,7 +202,7 @@ impl Account<'_> {
         let retired = |verb| [format!("an incident {verb} when it {name}, so later incidents did without that")];
         match self.driver.shortcuts.retired.get(&shortcut) {
             Some(Difference::FailureDoesNotRepeat) if shortcut == Shortcut::FastBuild => {
-                row.add(Open, [FAST_BUILD_FAILS])
+                row.add(Open, [FAST_BUILD_FAILS]);
             }
             Some(Difference::FailureDoesNotRepeat) => row.add(Note, retired("failed only")),
             Some(Difference::OtherTurns) => row.add(Detail, retired("went differently")),

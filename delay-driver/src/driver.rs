@@ -4,12 +4,12 @@ use crate::{
     accepted::Accepted,
     budget::Budget,
     excuse::SetAside,
-    execution::Execution,
+    execution::{Execution, Shortcut},
     fault_counts::FaultCounts,
     names::name_requests,
     oracle::Oracle,
     outside::Outside,
-    shortcuts::{Shortcut, Shortcuts},
+    shortcuts::Shortcuts,
     signature::KnownFailures,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
@@ -158,6 +158,8 @@ impl Driver {
     pub(crate) fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
         let Self { shortcuts, runner, .. } = self;
+        let runner =
+            &mut |schedule: &Schedule, limits, allowed: &[Shortcut]| runner.run_quickly(schedule, limits, allowed);
         let mut run =
             |limits| shortcuts.run(runner, (completed.as_ref().unwrap_or(schedule), limits), &shortcuts.allowed());
         let mut execution = run(limits)?;

@@ -3,7 +3,6 @@
 use crate::{
     mismatch::{Mismatch, Severity},
     outcome::observed::Observations,
-    shortcuts::Shortcut,
 };
 use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
@@ -70,6 +69,21 @@ pub enum Outcome {
     Accepted,
     /// There is no verdict, for this reason.
     Unknown(String),
+}
+
+/// A quicker way to run a random incident. An execution that has used several is repeated without them in this order (`shortcuts.rs`).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Shortcut {
+    /// A fork of a cluster that has started already. Its restored files have other times and inodes, which a test may notice.
+    KeptStart,
+    /// A further process on an idle core, beside other executions of the same test.
+    Cores,
+    /// The optimised binary. A program that depends on addresses, such as the seeds of a hash map, can behave differently there.
+    FastBuild,
+}
+
+impl Shortcut {
+    pub(crate) const ALL: [Self; 3] = [Self::KeptStart, Self::Cores, Self::FastBuild];
 }
 
 /// The result of running one schedule.

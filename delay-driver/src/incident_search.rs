@@ -11,7 +11,7 @@ use crate::{
     random_incidents::{Incidents, applies, is_cluster},
     risk::Risk,
     search::Pass,
-    shares::{INCIDENT_TIME, Work},
+    shares::Work,
     survey::{Stop, Survey},
 };
 use delay_formats::numbers::count;
@@ -39,7 +39,7 @@ pub(crate) fn explore(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> R
     let work = if pass == Pass::First { Work::FirstIncidents } else { Work::LaterIncidents };
     let result = driver.with_incident_time(work, |driver, time| {
         search(&mut incidents, driver, survey, if is_over { Duration::ZERO } else { time })?;
-        Ok(!survey.has_outage_risk() && !incidents.is_done(driver, Duration::ZERO))
+        Ok(!survey.has_outage_risk() && !incidents.is_done(driver))
     });
     survey.incidents = Some(incidents);
     result
@@ -55,12 +55,8 @@ fn fast_build_pays(incidents: &Incidents, budget: &Budget) -> bool {
 
 /// Takes samples for at most this much `time`.
 fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, time: Duration) -> Result<(), Stop> {
-    let [deadline, time_for_more] = [time, INCIDENT_TIME].map(|time| driver.runner.elapsed().saturating_add(time));
-    while let now = driver.runner.elapsed()
-        && now < deadline
-        && !incidents.is_done(driver, time_for_more.saturating_sub(now))
-        && !driver.runner.is_interrupted()
-    {
+    let deadline = driver.runner.elapsed().saturating_add(time);
+    while driver.runner.elapsed() < deadline && !incidents.is_done(driver) && !driver.runner.is_interrupted() {
         // The test begins anew after the build, and would lose its findings.
         let may_ask = driver.budget.may_ask_for_fast_build && survey.risks.is_empty() && !driver.has_known_failures();
         if may_ask && driver.budget.is_cluster && fast_build_pays(incidents, &driver.budget) {

@@ -15,7 +15,7 @@
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`incident`] replays a saved schedule, and searches around it after an edit.
 //! - `distinct.rs` lets a search go on past the failures that have been reported, which `signature.rs` tells apart.
-//! - [`shortcuts`] confirms what has failed in a fork, on a further core or in the fast build.
+//! - `shortcuts` confirms what has failed in a fork, on a further core or in the fast build.
 //! - For a test without a failure, `checks.rs` finds the requested checks that did not run, and [`statement`] words the `PASS` or `OPEN`.
 
 pub mod accepted;
@@ -49,7 +49,7 @@ mod seen;
 mod serial;
 mod set_aside;
 pub mod shares;
-pub mod shortcuts;
+mod shortcuts;
 mod signature;
 pub mod statement;
 pub mod strategies;

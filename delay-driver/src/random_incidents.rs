@@ -5,13 +5,13 @@
 
 use crate::{allowance, budget::Budget, driver::Driver, execution::Execution};
 use delay_sim::wire::{Draw, Explorer, Fact, Incident, Sample, Scale, Schedule, Settings, mix};
-use std::{collections::BTreeMap, io, time::Duration};
+use std::{collections::BTreeMap, io};
 
 /// A default search takes this many samples for each call at which a fault can come, and at least [`SAMPLES_MIN`].
 const SAMPLES_PER_CALL: u64 = 64;
 const SAMPLES_MIN: u64 = 512;
 
-/// The most samples that the default search of a cluster requires, however many calls it makes. Quick samples go on beyond this.
+/// The most samples that the default search of a cluster requires, however many calls it makes. The search goes on beyond this while it has time.
 const CLUSTER_SAMPLES: u64 = 1_000;
 
 /// The outages of a sample end once it has taken this share of the work of an execution without faults.
@@ -102,12 +102,11 @@ impl Incidents {
         budget.incident_number(self.samples) > self.required(budget)
     }
 
-    /// Whether to stop. A default search goes beyond its required samples while it has `spare_time`.
-    pub(crate) fn is_done(&self, driver: &Driver, spare_time: Duration) -> bool {
+    /// Whether to stop although time is left. A default search stops after its usual samples, which only a small test reaches in time.
+    pub(crate) fn is_done(&self, driver: &Driver) -> bool {
         let budget = &driver.budget;
-        let wants_more = !spare_time.is_zero() && budget.incident_number(self.samples) <= self.usual();
-        let has_enough = budget.is_default() && !wants_more && driver.conditions.have_all_held();
-        self.has_required(budget) && (budget.samples.is_some() || has_enough)
+        let has_enough = budget.incident_number(self.samples) > budget.samples.unwrap_or(self.usual());
+        has_enough && (budget.samples.is_some() || budget.is_default() && driver.conditions.have_all_held())
     }
 }
 

@@ -1,14 +1,13 @@
 //! The table that divides the time of a test among its kinds of work.
 
-use crate::{budget::Budget, driver::Driver};
+use crate::{
+    budget::{Budget, CLUSTER_INCIDENT_TIME},
+    driver::Driver,
+};
 use std::time::Duration;
 
-/// How long the random incidents of a cluster run in addition to the default budget. If they finish early, an incomplete baseline may
-/// use the rest of this time, and gets no other overtime. With a budget that the user has set, the baseline begins after this time.
-pub(crate) const CLUSTER_INCIDENT_TIME: Duration = Duration::from_secs(30);
-
-/// The same for a test without nodes. A cluster that has reached its required number of incidents also stops after this time.
-pub(crate) const INCIDENT_TIME: Duration = Duration::from_secs(10);
+/// As [`CLUSTER_INCIDENT_TIME`], for a test without nodes.
+const INCIDENT_TIME: Duration = Duration::from_secs(10);
 
 /// The search with a late task and the one with forced yields each get one part in this many of a test's time and work.
 pub(crate) const SIDE_SEARCH_SHARE: u32 = 6;

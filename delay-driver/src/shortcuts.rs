@@ -4,7 +4,7 @@
 //! first execution with each distinct [`Ending`] runs again with one shortcut less, until none is left. If two of those executions
 //! differ, the shortcut between them is retired, and the test's result says so (`checks.rs`).
 
-use crate::{driver::Runner, execution::Execution};
+use crate::execution::{Execution, Shortcut};
 use delay_sim::wire::{End, Fact, Limits, Schedule};
 use std::{
     collections::{BTreeMap, HashMap},
@@ -20,20 +20,8 @@ const PANICS: [Fact; 2] = [Fact::Panic, Fact::UnjoinedPanic];
 /// The texts of the facts in [`PANICS`].
 type Panics = [Option<String>; PANICS.len()];
 
-/// A quicker way to run a random incident. An execution that has used several is repeated without them in this order.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Shortcut {
-    /// A fork of a cluster that has started already. Its restored files have other times and inodes, which a test may notice.
-    KeptStart,
-    /// A further process on an idle core, beside other executions of the same test.
-    Cores,
-    /// The optimised binary. A program that depends on addresses, such as the seeds of a hash map, can behave differently there.
-    FastBuild,
-}
-
-impl Shortcut {
-    pub(crate) const ALL: [Self; 3] = [Self::KeptStart, Self::Cores, Self::FastBuild];
-}
+/// Runs a schedule with some shortcuts, as `Runner::run_quickly` does.
+type RunQuickly<'a> = dyn FnMut(&Schedule, Limits, &[Shortcut]) -> io::Result<Execution> + 'a;
 
 /// How an execution has differed from its repetition without a shortcut.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -78,11 +66,11 @@ impl Shortcuts {
     /// Runs a `schedule` with the `allowed` shortcuts. The result ends as an execution without shortcuts has ended.
     pub(crate) fn run(
         &mut self,
-        runner: &mut dyn Runner,
+        runner: &mut RunQuickly<'_>,
         (schedule, limits): (&Schedule, Limits),
         allowed: &[Shortcut],
     ) -> io::Result<Execution> {
-        let mut quick = runner.run_quickly(schedule, limits, allowed)?;
+        let mut quick = runner(schedule, limits, allowed)?;
         let Some((&shortcut, others)) = quick.shortcuts.split_first() else { return Ok(quick) };
         quick.shortcuts.iter().for_each(|used| *self.uses.entry(*used).or_default() += 1);
         let ending = Ending::of(&quick);
@@ -121,34 +109,18 @@ fn difference(quick: &Execution, plain: &Execution) -> Option<Difference> {
 mod tests {
     use super::{Difference::*, Shortcut::*, *};
     use delay_sim::wire::Totals;
-    use std::time::Duration;
 
     /// Uses every shortcut that is allowed. The function returns the status, the digest and the panic under those shortcuts.
     struct Ways(fn(&[Shortcut]) -> (i32, u64, u32), usize);
 
-    impl Runner for Ways {
-        fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
-            self.run_quickly(schedule, limits, &[])
-        }
-
-        fn run_quickly(&mut self, _: &Schedule, _: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
-            self.1 += 1;
-            let (status, digest, panic) = self.0(allowed);
+    fn run(shortcuts: &mut Shortcuts, ways: &mut Ways) -> Execution {
+        let mut runner = |_: &Schedule, _, allowed: &[Shortcut]| {
+            ways.1 += 1;
+            let (status, digest, panic) = ways.0(allowed);
             let (facts, totals) = ([(Fact::Panic, panic.to_string())].into(), Totals { digest, ..Totals::default() });
             Ok(Execution { status, facts, totals, shortcuts: allowed.into(), ..Execution::default() })
-        }
-
-        fn elapsed(&self) -> Duration {
-            Duration::ZERO
-        }
-
-        fn is_interrupted(&self) -> bool {
-            false
-        }
-    }
-
-    fn run(shortcuts: &mut Shortcuts, ways: &mut Ways) -> Execution {
-        shortcuts.run(ways, (&Schedule::default(), Limits::default()), &shortcuts.allowed()).unwrap()
+        };
+        shortcuts.run(&mut runner, (&Schedule::default(), Limits::default()), &shortcuts.allowed()).unwrap()
     }
 
     #[test]

@@ -97,6 +97,7 @@ impl Races {
 
 /// The results of a test's searches so far.
 #[derive(Default, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Survey {
     /// The settings that the user has asked for, with all risks that are to be searched.
     pub requested: Settings,

@@ -77,7 +77,7 @@ fn every<T>(period: Duration, beat: impl Fn(Duration) + Send, work: impl FnOnce(
     thread::scope(|scope| {
         let (_is_working, end) = mpsc::channel::<()>();
         let goes_on = move |_: &u32| end.recv_timeout(period) == Err(RecvTimeoutError::Timeout);
-        scope.spawn(move || (1..).take_while(goes_on).for_each(|beats| beat(period * beats)));
+        scope.spawn(move || (1..u32::MAX).take_while(goes_on).for_each(|beats| beat(period * beats)));
         work()
     })
 }

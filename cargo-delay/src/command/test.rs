@@ -133,11 +133,12 @@ fn run_plans(
     output: &OutputArgs,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<(), Error> {
-    let mut rebuild = |slow: Slow| {
+    let rebuild = |(crates, binaries)| {
+        let slow = Slow { crates, binaries };
         let parts = [(&slow.crates, ", where tests spend their time"), (&slow.binaries, " for random incidents")];
         let parts = parts.iter().filter(|(names, _)| !names.is_empty());
         let what = parts
-            .map(|(names, why)| Vec::from_iter(names.iter().cloned()).join(", ") + why)
+            .map(|(names, why)| names.iter().cloned().collect::<Vec<_>>().join(", ") + why)
             .collect::<Vec<_>>()
             .join(", and ");
         if !output.quiet {
@@ -165,7 +166,7 @@ fn run_plans(
             flow
         } else {
             let budget = unchanged.shared_budget(tests, overrides.budget_ms.or(overrides.samples).is_some());
-            rounds::run(plan, first, budget, &mut rebuild, &mut tell)?
+            rounds::run(plan, first, budget, rebuild, &mut tell)?
         };
         if flow.is_break() {
             break;

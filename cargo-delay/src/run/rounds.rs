@@ -9,14 +9,17 @@ use super::{
     restarts::{Entry, Restarts},
 };
 use crate::{
-    cli::cargo::Slow,
     exit::error::Error,
     suite::{discover::Test, job::Turn},
 };
 use std::{
+    collections::BTreeSet,
     ops::ControlFlow,
     time::{Duration, SystemTime},
 };
+
+/// The crates in which tests spend their time, and the ids of the binaries that need a fast build.
+pub(crate) type Requests = (BTreeSet<String>, BTreeSet<String>);
 
 fn has_passed(entry: &Entry) -> bool {
     entry.postponed.as_ref().is_some_and(|run| run.status() == Status::Passed)
@@ -29,7 +32,7 @@ pub(crate) fn run(
     plan: &Plan<'_>,
     first: usize,
     budget: Option<Duration>,
-    optimise: impl FnOnce(Slow) -> Result<Vec<Test>, Error>,
+    optimise: impl FnOnce(Requests) -> Result<Vec<Test>, Error>,
     mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
 ) -> Result<ControlFlow<()>, Error> {
     let (mut restarts, ends) = (Restarts::new(plan, first)?, budget.and_then(|it| SystemTime::now().checked_add(it)));
@@ -47,13 +50,13 @@ pub(crate) fn run(
 }
 
 /// The code that the postponed tests want to have optimised, if any.
-fn slow(entries: &[Entry]) -> Option<Slow> {
-    let mut slow = Slow::default();
+fn slow(entries: &[Entry]) -> Option<Requests> {
+    let (mut crates, mut binaries) = Requests::default();
     for (entry, run) in entries.iter().filter_map(|entry| Some((entry, entry.postponed.as_ref()?))) {
-        slow.crates.extend(run.story.hot_crates.iter().cloned());
-        slow.binaries.extend(run.story.needs_fast_build.then(|| entry.test.binary.id.clone()));
+        crates.extend(run.story.hot_crates.iter().cloned());
+        binaries.extend(run.story.needs_fast_build.then(|| entry.test.binary.id.clone()));
     }
-    (slow != Slow::default()).then_some(slow)
+    (!crates.is_empty() || !binaries.is_empty()).then_some((crates, binaries))
 }
 
 /// Shares the time of a round that `ends` then. The tests that have not passed yet come first, and do not share theirs with the others.

@@ -307,3 +307,44 @@ fn a_file_is_sent_under_a_range_lock() {
     std::fs::remove_file(&path).unwrap();
     assert_eq!(&received, b"adbadb");
 }
+
+#[test]
+fn finished_threads_are_used_again_with_fresh_thread_locals() {
+    thread_local!(static VALUES: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) });
+    let mut ids = HashSet::new();
+    for round in 0..120 {
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let builder = thread::Builder::new().name(format!("round {round}"));
+        let handle = builder.spawn(move || {
+            assert_eq!(VALUES.replace(vec![round]), []);
+            let mut name = [0; 16];
+            assert_eq!(unsafe { libc::pthread_getname_np(libc::pthread_self(), name.as_mut_ptr(), name.len()) }, 0);
+            assert_eq!(unsafe { std::ffi::CStr::from_ptr(name.as_ptr()) }.to_str().ok(), thread::current().name());
+            sender.send(unsafe { libc::pthread_self() }).unwrap();
+        });
+        // Every other thread is detached.
+        handle.ok().filter(|_| round % 2 == 0).into_iter().for_each(|handle| handle.join().unwrap());
+        ids.insert(receiver.recv().unwrap());
+    }
+    // The simulator begins with up to 64 threads, and glibc shares its cache of stacks among the tests.
+    assert!(ids.len() < 100, "{} different threads", ids.len());
+}
+
+#[test]
+fn sockets_have_their_own_options_and_flags() {
+    use std::os::fd::AsRawFd;
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let connect = || std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let (one, other) = (connect(), connect());
+    let copy = one.try_clone().unwrap();
+    one.set_nodelay(true).unwrap();
+    one.set_nonblocking(true).unwrap();
+    one.set_ttl(7).unwrap();
+    let state = |socket: &std::net::TcpStream| {
+        let is_nonblocking = unsafe { libc::fcntl(socket.as_raw_fd(), libc::F_GETFL) } & libc::O_NONBLOCK != 0;
+        (socket.nodelay().unwrap(), is_nonblocking, socket.ttl().unwrap() == 7)
+    };
+    assert_eq!([&copy, &other].map(state), [(true, true, true), (false, false, false)]);
+    drop((one, copy));
+    assert_eq!(state(&connect()), (false, false, false));
+}

@@ -110,6 +110,13 @@ fn waits_in_select() {
     assert_eq!(unsafe { libc::select(0, none, none, none, &mut at_once) }, 0);
 }
 
+#[test]
+fn keeps_many_threads() {
+    let start = || std::thread::Builder::new().stack_size(64 << 10).spawn(std::thread::park).unwrap();
+    let parked: Vec<_> = std::iter::repeat_with(start).take(4_001).collect();
+    parked.iter().for_each(|handle| handle.thread().unpark());
+}
+
 #[tokio::test]
 async fn hash_order() {
     let order: Vec<u8> = (0..8).collect::<HashSet<_>>().into_iter().collect();

@@ -22,10 +22,10 @@ fn within(seconds: u64) -> Budget {
 }
 
 #[test]
-fn a_default_search_has_a_thousand_incidents_or_says_that_it_had_few() {
+fn a_default_search_uses_its_time_or_takes_64_incidents_for_each_call() {
     for (milliseconds, incidents, beginning) in [
-        (5, 2_000, "2,000 incidents among "),
-        (20, 1_000, "1,000 incidents among "),
+        (1, 6_400, "6,400 incidents among "),
+        (20, 1_499, "1,499 incidents among "),
         (500, 59, "only 59 incidents among "),
     ] {
         let (statement, fake) = statement(cluster(milliseconds), Budget::default());

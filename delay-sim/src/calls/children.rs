@@ -4,7 +4,7 @@
 //! sleeps (`real/outside/`). A schedule may instead stop a new child for a while (`devices/children.rs`).
 //! What is still running at the end of an execution is killed.
 
-use super::wrap::end_if_refused;
+use super::{descriptors::expose, wrap::end_if_refused};
 use crate::{
     machine::{
         counter,
@@ -31,6 +31,7 @@ const WORK_PER_CHILD: u64 = 10_000;
 pub(super) fn guard_children(sim: &mut Sim) {
     // A seccomp filter cannot be removed.
     snapshot::spend();
+    expose(sim);
     guard::children::prepare();
     end_if_refused(sim);
 }
@@ -43,7 +44,7 @@ impl Sim {
     /// `id` is null, or can be read after a `call` that returns 0.
     unsafe fn start_child(&mut self, id: *const i32, call: impl FnOnce() -> i32) -> i32 {
         self.before_child_use();
-        if self.scheduler.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
+        if self.devices.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
             self.end(End::WantsRealPorts, "");
         }
         let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());

@@ -2,10 +2,11 @@
 
 use super::descriptors::{Descriptor, fcntl};
 use crate::{
+    kernel::descriptors::Lock,
     machine::errno::errno,
     real::{
         descriptor,
-        files::{descriptor_path, locks::Held, narrate_file_change},
+        files::{descriptor_path, narrate_file_change},
     },
     scheduler::Wait,
 };
@@ -24,13 +25,14 @@ impl Descriptor<'_> {
         let fd = self.fd;
         self.sim.before_file_use(|| descriptor_path(fd));
         narrate_file_change(self.sim.scheduler);
-        let (inode, host) = (descriptor::status(fd).st_ino, self.sim.scheduler.me().host);
-        self.sim.files.locks.release(fd);
+        let (inode, host) = (descriptor::identity(&self.sim.devices.kernel, fd).1.1, self.sim.scheduler.me().host);
+        self.sim.devices.kernel.table().get_mut(fd).into_iter().for_each(|it| it.lock = None);
         while attempt() != 0 {
             if request != LockRequest::Wait || errno() != libc::EWOULDBLOCK {
                 return -1;
             }
-            if self.sim.files.locks.is_locked(inode) {
+            if self.sim.devices.kernel.descriptors.iter().any(|(_, it)| it.lock.is_some_and(|lock| lock.inode == inode))
+            {
                 self.sim.block(Wait::Release, None);
             } else {
                 // Another process has it.
@@ -38,7 +40,13 @@ impl Descriptor<'_> {
             }
         }
         if request != LockRequest::Release {
-            self.sim.files.locks.hold(fd, Held { inode, host, operation });
+            self.sim
+                .devices
+                .kernel
+                .table()
+                .entry(fd)
+                .into_iter()
+                .for_each(|it| it.lock = Some(Lock { inode, host, operation }));
         }
         self.sim.made_room(false, 0)
     }

@@ -1,13 +1,17 @@
 //! The calls on files and directories, which reach the real ones. Each is a step, and `real/files/` records what it changes.
 
-use super::{buffers, descriptors::Descriptor};
+use super::{
+    buffers,
+    descriptors::{Descriptor, expose, not_modelled},
+};
 use crate::{
     devices::{fault_points::Before, incident::Call},
+    kernel::descriptors::FdKind,
     machine::errno::{answer, errno, fail},
     places::signatures::{Signature, flags_of_stream},
     real::{
         descriptor::{self, is_open},
-        files::{At, Operation, Wording, descriptor_path, narrate_file_change, narrate_sync, resolve},
+        files::{At, Change, Operation, Wording, descriptor_path, narrate_file_change, narrate_sync, resolve},
         guard,
     },
     turns::{Sim, incident::Faults},
@@ -41,13 +45,19 @@ impl Name<'_> {
             return fail(libc::ENOENT);
         }
         self.sim.before_looking_at_files(|| resolve(name));
+        expose_if_listed(self.sim, path);
         if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 {
             narrate_file_change(self.sim.scheduler);
         }
         self.sim.crash_point(Before::FileCall);
-        self.sim.files.open_file(self.sim.scheduler, &mut self.sim.devices.fault_points, name, flags, || {
-            openat64::real(directory, path, flags, mode)
-        })
+        self.sim.files.open_file(
+            self.sim.scheduler,
+            &mut self.sim.devices.kernel,
+            &mut self.sim.devices.fault_points,
+            name,
+            flags,
+            || openat64::real(directory, path, flags, mode),
+        )
     }
 
     /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as Wording::RENAME.
@@ -90,6 +100,29 @@ impl Name<'_> {
     }
 }
 
+/// A call that writes to a regular file.
+#[derive(Clone, Copy)]
+struct Write<'a> {
+    /// `None` for a write at the descriptor's position.
+    offset: Option<i64>,
+    length: usize,
+    /// Those status flags of a file that the call adds to the descriptor's own.
+    flags: i32,
+    /// The bytes, unless the call copies them from another file.
+    message: Option<&'a msghdr>,
+}
+
+/// Exposes the descriptors before the program looks at them through `path`, as with `/proc/self/fd`.
+///
+/// # Safety
+/// `path` is null or a C string.
+unsafe fn expose_if_listed(sim: &mut Sim, path: *const c_char) {
+    let path = if path.is_null() { &[] } else { CStr::from_ptr(path).to_bytes() };
+    if (path.starts_with(b"/proc/") || path.starts_with(b"/dev/")) && path.windows(3).any(|part| part == b"/fd") {
+        expose(sim);
+    }
+}
+
 impl Descriptor<'_> {
     fn read_at(&mut self, call: impl FnOnce() -> isize) -> isize {
         self.sim.before_file_read(self.fd).map_or_else(fail, |()| call())
@@ -108,13 +141,16 @@ impl Descriptor<'_> {
         let appending = if flags & APPENDING_WRITE == 0 { 0 } else { libc::O_APPEND };
         let write =
             |parts: &[iovec]| pwritev64v2::real(fd, parts.as_ptr(), parts.len() as i32, offset.unwrap_or(-1), flags);
-        self.write_file(offset, buffers::length(message), synchronous | appending, |length| {
-            if length == buffers::length(message) {
-                return write(buffers::parts(message));
-            }
-            let bytes = buffers::gather(message);
-            write(&[buffers::part(bytes.as_ptr().cast(), length)])
-        })
+        self.write_file(
+            Write { offset, length: buffers::length(message), flags: synchronous | appending, message: Some(message) },
+            |length| {
+                if length == buffers::length(message) {
+                    return write(buffers::parts(message));
+                }
+                let bytes = buffers::gather(message);
+                write(&[buffers::part(bytes.as_ptr().cast(), length)])
+            },
+        )
     }
 
     /// Makes a `call` that copies up to `length` bytes from another file to this one, each at an offset or else at its position.
@@ -130,13 +166,14 @@ impl Descriptor<'_> {
     ) -> isize {
         self.sim.looks_at_files();
         // Callers ask for far more than there is, and a partial write is to be a part of the real length.
-        let start = start.as_ref().copied().unwrap_or_else(|| descriptor::position(from));
+        let start = start.as_ref().copied().unwrap_or_else(|| descriptor::position(&self.sim.devices.kernel, from));
         let left =
             usize::try_from(descriptor::status(from).st_size - start).ok().filter(|left| *left > 0 && start >= 0);
         let part = length.min(left.unwrap_or(length));
-        self.write_file(offset.as_ref().copied(), part, 0, |allowed| {
-            call(if allowed < part { allowed } else { length })
-        })
+        let write = Write { offset: offset.as_ref().copied(), length: part, flags: 0, message: None };
+        let copied = self.write_file(write, |allowed| call(if allowed < part { allowed } else { length }));
+        self.sim.devices.kernel.table().set_offset(from, None);
+        copied
     }
 
     fn allocate(&mut self, mode: i32, offset: i64, length: i64, call: impl FnOnce() -> i32) -> i32 {
@@ -145,16 +182,12 @@ impl Descriptor<'_> {
             0 => start,
             libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => start.saturating_add(length.max(0) as u64),
             _ => {
-                self.sim.files.is_not_modelled(self.sim.scheduler, "`fallocate` to move data");
+                not_modelled(self.sim, "`fallocate` to move data");
                 start
             }
         };
-        self.sim.resize(
-            &descriptor_path(self.fd),
-            start..end,
-            Wording { noun: "`fallocate`", verb: "calls `fallocate` on" },
-            call,
-        )
+        let change = Change::Other(Wording { noun: "`fallocate`", verb: "calls `fallocate` on" });
+        self.sim.resize((&descriptor_path(self.fd), Some(self.fd)), (start..end, change), call)
     }
 
     /// Unlike the other calls, `posix_fallocate` returns its error.
@@ -171,11 +204,11 @@ impl Descriptor<'_> {
     /// `fsync` and `fdatasync`, which are alike because the simulated disk keeps no times.
     fn sync(&mut self) -> i32 {
         let fd = self.fd;
-        let status = descriptor::status(fd);
-        self.sim.before_sync(Some((status.st_dev, status.st_ino)), || descriptor_path(fd));
-        match status.st_mode & libc::S_IFMT {
-            libc::S_IFREG | libc::S_IFDIR if is_open(fd) => {
-                let sync = |sim: &mut Sim| sim.sync_with((status.st_dev, status.st_ino), &descriptor_path(fd), None);
+        let (file_type, inode) = descriptor::identity(&self.sim.devices.kernel, fd);
+        self.sim.before_sync(Some(inode), || descriptor_path(fd));
+        match file_type {
+            libc::S_IFREG | libc::S_IFDIR if is_open(&self.sim.devices.kernel, fd) => {
+                let sync = |sim: &mut Sim| sim.sync_with(inode, &descriptor_path(fd), None);
                 answer(Faults::of(self.sim).on_disk(Call::Sync, sync).map(|()| 0))
             }
             // SAFETY: the call takes no pointer.
@@ -183,50 +216,51 @@ impl Descriptor<'_> {
         }
     }
 
-    /// Writes up to `length` bytes to this regular file, at `offset` or else at its position. `call` takes the number of bytes.
-    fn write_file(
-        &mut self,
-        offset: Option<i64>,
-        length: usize,
-        flags: i32,
-        call: impl FnOnce(usize) -> isize,
-    ) -> isize {
+    /// Makes a `call` that writes to this regular file. `call` takes the number of bytes.
+    fn write_file(&mut self, write: Write<'_>, call: impl FnOnce(usize) -> isize) -> isize {
         let fd = self.fd;
         self.sim.before_file_change(|| descriptor_path(fd));
-        let is_synchronous =
-            self.sim.devices.outages.disk_latency().is_some() && (flags | descriptor::flags(fd)) & libc::O_DSYNC != 0;
+        let flags = |sim: &Sim| write.flags | descriptor::flags(&sim.devices.kernel, fd);
+        let is_synchronous = self.sim.devices.outages.disk_latency().is_some() && flags(self.sim) & libc::O_DSYNC != 0;
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
-        Faults::of(self.sim).on_disk(kind, |sim| Descriptor { sim, fd }.record_write(offset, length, flags, call))
+        Faults::of(self.sim).on_disk(kind, |sim| Descriptor { sim, fd }.record_write(write, call))
+    }
+
+    /// Moves the offset in the table past the bytes that a `write` has `written`.
+    fn move_offset(&mut self, write: Write<'_>, written: isize) -> isize {
+        let table = self.sim.devices.kernel.table();
+        let appends = table.description(self.fd).is_some_and(|it| (it.flags | write.flags) & libc::O_APPEND != 0);
+        match write.offset {
+            Some(_) => {}
+            None if appends => table.set_offset(self.fd, None),
+            None => table.advance(self.fd, written),
+        }
+        written
     }
 
     /// Makes the `call` of [`Self::write_file`], and tells the simulated disk what has changed.
-    fn record_write(
-        &mut self,
-        offset: Option<i64>,
-        length: usize,
-        flags: i32,
-        call: impl FnOnce(usize) -> isize,
-    ) -> isize {
-        let fd = self.fd;
-        let length =
-            match self.sim.files.may_fail_write(self.sim.scheduler, &mut self.sim.devices.fault_points, fd, length) {
-                Ok(length) => length,
-                Err(errno) => return fail(errno),
-            };
-        let status = self.sim.files.records(self.sim.scheduler).then(|| descriptor::status(fd));
-        let Some(status) = status.filter(|it| it.st_mode & libc::S_IFMT == libc::S_IFREG) else { return call(length) };
-        let (file, flags) = ((status.st_dev, status.st_ino), flags | descriptor::flags(fd));
-        let (is_synchronous, has_power_cuts) =
-            (flags & libc::O_DSYNC != 0, self.sim.scheduler.follows(Rule::PowerCuts));
-        if is_synchronous && !has_power_cuts {
-            return call(length);
-        }
+    fn record_write(&mut self, write: Write<'_>, call: impl FnOnce(usize) -> isize) -> isize {
+        let (fd, Sim { scheduler, devices, files, .. }) = (self.fd, &mut *self.sim);
+        let file = files.records(scheduler).then(|| descriptor::regular_file(&devices.kernel, fd)).flatten();
+        let length = match files.may_fail_write(scheduler, &mut devices.fault_points, (fd, file), write.length) {
+            Ok(length) => length,
+            Err(errno) => return fail(errno),
+        };
+        let kernel = &*devices.kernel;
+        let flags = file.map_or(0, |_| write.flags | descriptor::flags(kernel, fd));
+        let is_synchronous = flags & libc::O_DSYNC != 0;
+        let Some(file) = file.filter(|_| !is_synchronous || scheduler.follows(Rule::PowerCuts)) else {
+            files.skip_change();
+            return self.move_offset(write, call(length));
+        };
         // On Linux, even `pwrite` appends.
-        let end_of_file = (flags & libc::O_APPEND != 0).then_some(status.st_size);
-        let start = end_of_file.or(offset).unwrap_or_else(|| descriptor::position(fd)).max(0) as u64;
-        let bytes = start..start.saturating_add(length as u64);
-        let written =
-            self.sim.files.change_file(self.sim.scheduler, (&descriptor_path(fd), file), bytes, None, || call(length));
+        let end_of_file = (flags & libc::O_APPEND != 0).then(|| files.length(kernel, fd, file));
+        let start = end_of_file.or(write.offset).unwrap_or_else(|| descriptor::position(kernel, fd)).max(0) as u64;
+        // SAFETY: the caller of `write_parts` vouches for the message.
+        let bytes = write.message.map(|message| unsafe { buffers::gather(message) });
+        let change = (start..start.saturating_add(length as u64), Change::Write(bytes.as_deref()));
+        let written = files.change_file(scheduler, kernel, (&descriptor_path(fd), file), change, || call(length));
+        self.move_offset(write, written);
         if is_synchronous && written > 0 {
             // The write is durable once it has returned, but a crash can still tear it.
             self.sim.crash_point(Before::Sync(Some(file)));
@@ -250,7 +284,7 @@ unsafe fn open_stream(
     let flags = flags_of_stream(CStr::from_ptr(mode).to_bytes());
     // libc writes to a stream without passing through the wrappers.
     if flags != libc::O_RDONLY {
-        sim.files.is_not_modelled(sim.scheduler, &format!("`{function}` for writing"));
+        not_modelled(sim, &format!("`{function}` for writing"));
     }
     let mut arguments = [path.expose_provenance(), flags as usize, 0, 0, 0, 0];
     let Some(_paths) = guard::check(Signature::Open, &mut arguments) else { return ptr::null_mut() };
@@ -258,14 +292,10 @@ unsafe fn open_stream(
 }
 
 impl Sim {
-    fn truncate(&mut self, path: &Path, length: i64, call: impl FnOnce() -> i32) -> i32 {
+    fn truncate(&mut self, file: (&Path, Option<i32>), length: i64, call: impl FnOnce() -> i32) -> i32 {
         let verb = if length == 0 { "empties" } else { "changes the length of" };
-        self.resize(
-            path,
-            length.max(0) as u64..u64::MAX,
-            Wording { noun: &format!("change to {length} bytes"), verb },
-            call,
-        )
+        let wording = Wording { noun: &format!("change to {length} bytes"), verb };
+        self.resize(file, (length.max(0) as u64..u64::MAX, Change::Truncation(wording)), call)
     }
 }
 
@@ -325,11 +355,11 @@ wrap_under_rule! {
     }
 
     fn [ftruncate](sim, fd: i32, length: i64) -> i32 as Fchmod {
-        sim.truncate(&descriptor_path(fd), length, || libc::ftruncate(fd, length))
+        sim.truncate((&descriptor_path(fd), Some(fd)), length, || libc::ftruncate(fd, length))
     }
 
     fn [truncate, truncate64](sim, path: *const c_char, length: i64) -> i32 as Chmod {
-        sim.truncate(&resolve((AT_FDCWD, path)), length, || libc::truncate(path, length))
+        sim.truncate((&resolve((AT_FDCWD, path)), None), length, || libc::truncate(path, length))
     }
 
     fn [fallocate, fallocate64](sim, fd: i32, mode: i32, offset: i64, length: i64) -> i32 as Fchmod {
@@ -369,7 +399,7 @@ wrap_under_rule! {
     }
 
     fn [syncfs](sim, fd: i32) -> i32 {
-        if !is_open(fd) {
+        if !is_open(&sim.devices.kernel, fd) {
             return fail(libc::EBADF);
         }
         sim.sync_all();
@@ -424,7 +454,35 @@ wrap! {
 
     fn lseek64(sim, fd: i32, offset: i64, from: i32) -> i64 {
         sim.before_file_use(|| descriptor_path(fd));
-        lseek64::real(fd, offset, from)
+        let result = lseek64::real(fd, offset, from);
+        sim.devices.kernel.table().set_offset(fd, result.try_into().ok());
+        result
+    }
+
+    // These four are no steps. They only move the offset of a file.
+    fn lseek(sim, fd: i32, offset: i64, from: i32) -> i64 {
+        sim.devices.kernel.table().set_offset(fd, None);
+        lseek::real(fd, offset, from)
+    }
+
+    fn __read_chk(sim, fd: i32, buffer: *mut c_void, length: usize, room: usize) -> isize {
+        sim.devices.kernel.table().set_offset(fd, None);
+        __read_chk::real(fd, buffer, length, room)
+    }
+
+    fn preadv2(sim, fd: i32, parts: *const iovec, count: i32, offset: i64, flags: i32) -> isize {
+        sim.devices.kernel.table().set_offset(fd, None);
+        preadv2::real(fd, parts, count, offset, flags)
+    }
+
+    fn preadv64v2(sim, fd: i32, parts: *const iovec, count: i32, offset: i64, flags: i32) -> isize {
+        sim.as_program(|| preadv2(fd, parts, count, offset, flags))
+    }
+
+    // libc closes the descriptor of a directory or of a stream without passing through the wrappers.
+    fn fdopendir(sim, fd: i32) -> *mut libc::DIR {
+        sim.devices.kernel.table().description_mut(fd).into_iter().for_each(|it| it.kind = FdKind::Unknown);
+        fdopendir::real(fd)
     }
 
     fn chmod(sim, path: *const c_char, mode: u32) -> i32 as Chmod {
@@ -439,6 +497,7 @@ wrap! {
 
     fn opendir(sim, path: *const c_char) -> *mut libc::DIR as Opendir {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
+        expose_if_listed(sim, path);
         libc::opendir(path)
     }
 
@@ -455,7 +514,7 @@ wrap! {
     }
 
     fn ftruncate64(sim, fd: i32, length: i64) -> i32 as Fchmod {
-        sim.truncate(&descriptor_path(fd), length, || libc::ftruncate64(fd, length))
+        sim.truncate((&descriptor_path(fd), Some(fd)), length, || libc::ftruncate64(fd, length))
     }
 
     fn linkat(sim, base: i32, target: *const c_char, directory: i32, path: *const c_char, flags: i32) -> i32 as Linkat {
@@ -468,6 +527,7 @@ wrap! {
 
     fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize as Lstat {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
+        expose_if_listed(sim, path);
         libc::readlink(path, buffer, length)
     }
 
@@ -488,6 +548,7 @@ wrap! {
     }
 
     fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
+        expose(sim);
         open_stream(sim, "fdopen", (ptr::null(), mode), |_| fdopen::real(fd, mode))
     }
 
@@ -500,12 +561,12 @@ wrap! {
     }
 
     fn aio_write(sim, request: *mut c_void) -> i32 {
-        sim.files.is_not_modelled(sim.scheduler, "`aio_write`");
+        not_modelled(sim, "`aio_write`");
         aio_write::real(request)
     }
 
     fn aio_write64(sim, request: *mut c_void) -> i32 {
-        sim.files.is_not_modelled(sim.scheduler, "`aio_write`");
+        not_modelled(sim, "`aio_write`");
         aio_write64::real(request)
     }
 

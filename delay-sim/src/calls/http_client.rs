@@ -21,7 +21,7 @@ impl Sim {
     /// Returns whether `bytes`, which the program sends to a socket of its own, are kept for a race.
     pub(super) fn holds_for_race(&mut self, socket: usize, bytes: &[u8]) -> bool {
         self.end_after_later_reads();
-        match self.devices.race.before_sending(self.scheduler, socket, bytes) {
+        match self.devices.race.before_sending(self.scheduler, &mut self.devices.kernel, socket, bytes) {
             Sent::PassOn => return false,
             Sent::Held => {}
             Sent::BeginsRace(callers) => (0..=callers).for_each(|caller| self.spawn_caller(caller)),
@@ -52,7 +52,7 @@ impl Sim {
                 sim.devices.race.end_call(sim.scheduler, caller, &response);
             }
             if caller == 0 {
-                sim.devices.race.answer_held_request(sim.scheduler);
+                sim.devices.race.answer_held_request(sim.scheduler, &mut sim.devices.kernel);
                 sim.deliver();
             }
             sim.scheduler.me().has_ended = true;
@@ -79,26 +79,28 @@ impl Caller<'_> {
         let Some((host, server)) = *route else { return Vec::new() };
         let any: IpAddr =
             if server.address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-        let socket = self.sim.scheduler.kernel_now().add_socket(Socket::new(host, any, true));
+        let socket = self.sim.devices.kernel.now(self.sim.scheduler).add_socket(Socket::new(host, any, true));
         self.sim.devices.handlers.connects(self.sim.scheduler, socket);
         // The first write says how this has ended.
-        _ = self.sim.scheduler.kernel.connect(socket, server, Answer::Usual);
+        _ = self.sim.devices.kernel.as_it_is(self.sim.scheduler).connect(socket, server, Answer::Usual);
         let (mut unsent, mut response) = (&bytes[..], Vec::new());
         while !unsent.is_empty() {
-            match self.sim.scheduler.kernel_now().send_bytes(socket, unsent, 0) {
+            let sent = self.sim.devices.kernel.now(self.sim.scheduler).send_bytes(socket, unsent, 0);
+            match sent {
                 Ok(length) => unsent = &unsent[length..],
                 Err(libc::EAGAIN) => self.await_socket(socket, OUT),
                 Err(_) => break,
             }
         }
         while !Message::response(&response, bytes).is_some_and(|it| it.is_complete) {
-            match self.sim.scheduler.kernel_now().receive_bytes(socket, usize::MAX, false) {
+            let received = self.sim.devices.kernel.now(self.sim.scheduler).receive_bytes(socket, usize::MAX, false);
+            match received {
                 Ok(more) if !more.is_empty() => response.extend(more),
                 Err(libc::EAGAIN) => self.await_socket(socket, IN),
                 _ => break,
             }
         }
-        self.sim.scheduler.kernel.release(socket);
+        self.sim.devices.kernel.as_it_is(self.sim.scheduler).release(socket);
         self.sim.deliver();
         response
     }

@@ -5,7 +5,7 @@ use crate::{
     kernel::{Counter, Object},
     machine::errno::{answer, fail},
     real::{
-        descriptor::{self, at_once, is_blocking},
+        descriptor::{self, at_once},
         files::descriptor_path,
     },
     wire::Rule,
@@ -20,7 +20,7 @@ impl Descriptor<'_> {
     /// The arguments are valid for `readv`.
     pub(super) unsafe fn read(&mut self, parts: *const iovec, count: i32) -> isize {
         let fd = self.fd;
-        match self.sim.scheduler.kernel.object(fd) {
+        match self.sim.devices.kernel.object(fd) {
             Some(Object::Timer(timer)) => {
                 return self.read_count(&buffers::message(parts, count), |kernel| kernel.read_timer(timer));
             }
@@ -38,7 +38,9 @@ impl Descriptor<'_> {
                 if let Err(errno) = self.sim.before_file_read(fd) {
                     return fail(errno);
                 }
-                return self.sim.outside.delivered_rechecking(self.sim.scheduler, libc::readv(fd, parts, count));
+                let read = libc::readv(fd, parts, count);
+                self.sim.devices.kernel.table().advance(fd, read);
+                return self.sim.outside.delivered_rechecking(self.sim.scheduler, &mut self.sim.devices.kernel, read);
             }
             libc::S_IFIFO => {
                 self.sim.before_socket_use();
@@ -46,7 +48,7 @@ impl Descriptor<'_> {
                 let result = self.sim.delivered(answer(result.map(|length| length as isize)));
                 return self.sim.polled(result);
             }
-            _ if is_blocking(fd, 0) => _ = self.await_events(libc::POLLIN),
+            _ if self.is_blocking(0) => _ = self.await_events(libc::POLLIN),
             _ => {}
         }
         self.sim.delivered(libc::readv(fd, parts, count))
@@ -64,14 +66,18 @@ impl Descriptor<'_> {
                 &buffers::gather(&buffers::message(parts, count)),
             );
         }
-        if let Some(Object::Counter(counter)) = self.sim.scheduler.kernel.object(fd) {
+        if let Some(Object::Counter(counter)) = self.sim.devices.kernel.object(fd) {
             return self.write_counter(counter, &buffers::gather(&buffers::message(parts, count)));
         }
         match self.file_type() {
             libc::S_IFSOCK => return Transfer::begin(self.sim, fd, 0).send(&buffers::message(parts, count)),
             libc::S_IFREG => {
                 let written = self.write_parts(&buffers::message(parts, count), None, 0);
-                return self.sim.outside.delivered_rechecking(self.sim.scheduler, written);
+                return self.sim.outside.delivered_rechecking(
+                    self.sim.scheduler,
+                    &mut self.sim.devices.kernel,
+                    written,
+                );
             }
             libc::S_IFIFO => {
                 self.sim.before_socket_use();
@@ -91,7 +97,7 @@ impl Descriptor<'_> {
     /// `offset` is null, or can be read and written.
     unsafe fn send_file(&mut self, from: i32, offset: *mut i64, length: usize) -> isize {
         let fd = self.fd;
-        if descriptor::status(fd).st_mode & libc::S_IFMT == libc::S_IFREG {
+        if self.file_type() == libc::S_IFREG {
             let send = |length| sendfile64::real(fd, from, offset, length);
             let has_step = self.sim.scheduler.follows(Rule::AllFileCalls);
             return if has_step {
@@ -100,7 +106,7 @@ impl Descriptor<'_> {
                 send(length)
             };
         }
-        let start = offset.as_ref().copied().unwrap_or_else(|| descriptor::position(from));
+        let start = offset.as_ref().copied().unwrap_or_else(|| descriptor::position(&self.sim.devices.kernel, from));
         if start < 0 || !self.sim.scheduler.follows(Rule::SendfileToStreams) {
             return fail(libc::EINVAL);
         }
@@ -111,7 +117,10 @@ impl Descriptor<'_> {
         match offset.as_mut() {
             _ if sent <= 0 => {}
             Some(offset) => *offset += sent as i64,
-            None => _ = libc::lseek64(from, sent as i64, libc::SEEK_CUR),
+            None => {
+                let offset = libc::lseek64(from, sent as i64, libc::SEEK_CUR);
+                self.sim.devices.kernel.table().set_offset(from, offset.try_into().ok());
+            }
         }
         sent
     }

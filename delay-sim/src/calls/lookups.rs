@@ -35,7 +35,7 @@ impl Resolver<'_> {
             local.or(self.sim.outside.access.hosts.get(&name.to_ascii_lowercase()).copied()).or(name.parse().ok());
         if node.is_none() && other.is_none() && is_queried && has_new_rules && hosts.has_nodes() {
             node = Some(hosts.reserve(relative));
-            self.sim.devices.outages.apply(self.sim.scheduler, hosts);
+            self.sim.devices.outages.apply(self.sim.scheduler, &mut self.sim.devices.kernel, hosts);
         }
         // If no node ever gets this name, the search learns that the test wants a host outside it.
         if node.map_or(other.is_none() && is_queried, |host| self.sim.devices.hosts.is_reserved(host)) {

@@ -1,9 +1,13 @@
 //! The calls on memory maps of files. `real/files/mappings.rs` finds the stores to those maps.
 
+use super::descriptors::not_modelled;
 use crate::{
     devices::incident::Call,
     machine::errno::answer,
-    real::{descriptor, files::regular_file, guard},
+    real::{
+        descriptor::{self, regular_file},
+        guard,
+    },
     turns::{Sim, incident::Faults},
     wire::Rule,
 };
@@ -21,12 +25,16 @@ impl Sim {
         self.looks_at_files();
         let is_shared = flags & libc::MAP_SHARED != 0;
         // `mprotect` can make the map writable later, so only the mode of the file counts.
-        let is_writable = || descriptor::flags(fd) & libc::O_ACCMODE == libc::O_RDWR;
+        let is_writable = || descriptor::flags(&self.devices.kernel, fd) & libc::O_ACCMODE == libc::O_RDWR;
         // A file that was opened for appending can be overwritten through its map.
         if is_shared && is_writable() && !guard::allows_overwriting(fd) {
             return address;
         }
-        if !is_shared || regular_file(fd).is_none() || !self.scheduler.follows(Rule::PowerCuts) || !is_writable() {
+        if !is_shared
+            || regular_file(&self.devices.kernel, fd).is_none()
+            || !self.scheduler.follows(Rule::PowerCuts)
+            || !is_writable()
+        {
             return address;
         }
         self.files.add_map(self.scheduler, address.addr()..address.addr() + length, fd, offset as u64);
@@ -43,7 +51,7 @@ impl Sim {
         }
         let Some((file, start)) = self.files.mappings.position(address.addr()) else {
             self.before_file_change(PathBuf::new);
-            self.files.is_not_modelled(self.scheduler, "`msync` on a map that it has not made for writing");
+            not_modelled(self, "`msync` on a map that it has not made for writing");
             return 0;
         };
         self.before_sync(Some(file), PathBuf::new);

@@ -1,5 +1,6 @@
 //! The calls after which a process cannot run another execution.
 
+use super::descriptors::expose;
 use crate::machine::{frames, snapshot};
 use libc::c_void;
 
@@ -10,18 +11,20 @@ wrap! {
         getpid::real()
     }
 
-    fn setrlimit(_sim, resource: u32, limit: *const c_void) -> i32 {
+    fn setrlimit(sim, resource: u32, limit: *const c_void) -> i32 {
         snapshot::spend();
+        expose(sim);
         setrlimit::real(resource, limit)
     }
 
-    fn setrlimit64(_sim, resource: u32, limit: *const c_void) -> i32 {
+    fn setrlimit64(sim, resource: u32, limit: *const c_void) -> i32 {
         snapshot::spend();
+        expose(sim);
         setrlimit64::real(resource, limit)
     }
 
-    fn prlimit64(_sim, process: i32, resource: u32, new: *const c_void, old: *mut c_void) -> i32 {
-        if !new.is_null() { snapshot::spend(); }
+    fn prlimit64(sim, process: i32, resource: u32, new: *const c_void, old: *mut c_void) -> i32 {
+        if !new.is_null() { snapshot::spend(); expose(sim); }
         prlimit64::real(process, resource, new, old)
     }
 }

@@ -3,9 +3,12 @@
 use super::descriptors::Descriptor;
 use crate::{
     history::races::Use,
-    kernel::Object,
+    kernel::{Object, descriptors::FdKind},
     machine::{errno::fail, real_time::nanoseconds},
-    real::descriptor::{self, events_of, is_ready, timeout},
+    real::{
+        descriptor::{events_of, has_real_events, is_ready, timeout},
+        placeholders,
+    },
     scheduler::{
         Wait,
         node_clock::{NodeClock, deadline_after},
@@ -25,7 +28,7 @@ impl Descriptor<'_> {
     /// Waits until this blocking descriptor has one of the `events`. Returns false after the socket's timeout.
     pub(super) fn await_events(&mut self, events: i16) -> bool {
         let fd = self.fd;
-        self.sim.await_any(&[(fd, events)], timeout(fd, events))
+        self.sim.await_any(&[(fd, events)], timeout(&self.sim.devices.kernel, fd, events))
     }
 
     /// Repeats a `call` that does not block for as long as the program's own would, which is until the socket's timeout.
@@ -42,12 +45,13 @@ impl Descriptor<'_> {
                 Err(libc::EAGAIN) if self.is_blocking(flags) => {}
                 result => return result,
             }
-            let wait = if is_ready(&self.sim.scheduler.kernel, fd, events) {
+            let wait = if is_ready(&self.sim.devices.kernel, fd, events) {
                 Wait::Release
             } else {
                 Wait::Io(vec![(fd, events)])
             };
-            let time = timeout(fd, events).map(|time| NodeClock::of(self.sim.scheduler).virtual_duration(time));
+            let time = timeout(&self.sim.devices.kernel, fd, events)
+                .map(|time| NodeClock::of(self.sim.scheduler).virtual_duration(time));
             if !self.sim.block(wait, time.map(|time| began.saturating_add(time))) {
                 return Err(libc::EAGAIN);
             }
@@ -70,17 +74,62 @@ impl Descriptor<'_> {
         Ok(written as isize)
     }
 
+    /// `epoll_ctl` for this descriptor in the epoll `instance`.
+    ///
+    /// # Safety
+    /// `event` can be read, unless the `operation` is a removal.
+    unsafe fn set_interest(&mut self, instance: i32, operation: i32, event: *mut epoll_event) -> i32 {
+        let (fd, sim) = (self.fd, &mut *self.sim);
+        sim.devices.kernel.now(sim.scheduler);
+        let kernel = &sim.devices.kernel;
+        let Some(Object::Epoll(epoll)) = kernel.object(instance) else {
+            return epoll_ctl::real(instance, operation, fd, event);
+        };
+        // Every tokio runtime watches a pair of real sockets for signals, which most tests never get.
+        let is_silent = kernel.descriptors.is_placeholder(instance)
+            && match kernel.descriptors.kind(fd) {
+                FdKind::Dead(_) => operation == libc::EPOLL_CTL_DEL,
+                FdKind::PairedSocket => {
+                    let only_reads = || event.as_ref().is_some_and(|event| event.events & libc::EPOLLOUT as u32 == 0);
+                    !sim.outside.quiet_epolls.has_real_use() && (operation == libc::EPOLL_CTL_DEL || only_reads())
+                }
+                _ => false,
+            };
+        let result = match (kernel.object(fd), operation, kernel.epolls[epoll].watches(fd)) {
+            (None, ..) if !is_silent => {
+                Descriptor { sim, fd: instance }.make_real();
+                epoll_ctl::real(instance, operation, fd, event)
+            }
+            (Some(Object::Epoll(_)), ..) => sim.refuse("`epoll_ctl` on another `epoll`"),
+            (_, libc::EPOLL_CTL_ADD, true) => fail(libc::EEXIST),
+            (_, libc::EPOLL_CTL_MOD | libc::EPOLL_CTL_DEL, false) => fail(libc::ENOENT),
+            _ => 0,
+        };
+        if result == 0 {
+            let wanted = (operation != libc::EPOLL_CTL_DEL).then(|| ((*event).events, (*event).u64));
+            sim.devices.kernel.as_it_is(sim.scheduler).set_interest(epoll, fd, wanted);
+            self.inherit();
+        }
+        self.sim.outside.quiet_epolls.has_unreal_watch |= is_silent;
+        if self.sim.devices.kernel.object(fd).is_none() && self.file_type() == libc::S_IFSOCK {
+            self.sim.deliver();
+            return result;
+        }
+        self.sim.delivered_on(fd, result)
+    }
+
     /// # Safety
     /// `events` has room for `most` events.
     unsafe fn epoll_wait(&mut self, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
         let fd = self.fd;
-        let Some(Object::Epoll(epoll)) = self.sim.scheduler.kernel.object(fd).filter(|_| most > 0) else {
+        let Some(Object::Epoll(epoll)) = self.sim.devices.kernel.object(fd).filter(|_| most > 0) else {
             return epoll_wait::real(fd, events, most, 0);
         };
         self.sim.await_any(&[(fd, libc::POLLIN)], from_milliseconds(milliseconds));
-        let is_quiet = self.sim.outside.quiet_epolls.contains(fd, libc::POLLIN);
+        let is_quiet =
+            self.sim.outside.quiet_epolls.contains(fd, libc::POLLIN) || !has_real_events(&self.sim.devices.kernel, fd);
         let real = if is_quiet { 0 } else { epoll_wait::real(fd, events, most, 0).max(0) as usize };
-        let simulated = self.sim.scheduler.kernel_now().take_events(epoll, most as usize - real);
+        let simulated = self.sim.devices.kernel.now(self.sim.scheduler).take_events(epoll, most as usize - real);
         for (at, &(found, data)) in (real..).zip(&simulated) {
             events.add(at).write(epoll_event { events: found, u64: data });
         }
@@ -97,7 +146,7 @@ impl Sim {
         if time == Some(0) {
             self.outside.quiet_epolls.clear_if_in_use();
         }
-        while !self.outside.quiet_epolls.is_any_ready(self.scheduler.kernel_now(), fds) {
+        while !self.outside.quiet_epolls.is_any_ready(&self.devices.kernel.now(self.scheduler), fds) {
             if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
                 return false;
             }
@@ -109,46 +158,37 @@ impl Sim {
     /// `fds` points to `count` entries, which nothing else uses during the call.
     unsafe fn poll(&mut self, fds: *mut pollfd, count: libc::nfds_t, time: Option<u64>) -> i32 {
         let asked = if count == 0 { &mut [] } else { slice::from_raw_parts_mut(fds, count as usize) };
-        self.await_any(&asked.iter().map(|asked| (asked.fd, asked.events)).collect::<Vec<_>>(), time);
+        let is_any_ready =
+            self.await_any(&asked.iter().map(|asked| (asked.fd, asked.events)).collect::<Vec<_>>(), time);
         for one in &mut *asked {
-            one.revents = events_of(&self.scheduler.kernel, one.fd, one.events);
+            one.revents =
+                if is_any_ready || time != Some(0) { events_of(&self.devices.kernel, one.fd, one.events) } else { 0 };
         }
         asked.iter().filter(|one| one.revents != 0).count() as i32
     }
+}
+
+fn open_epoll(sim: &mut Sim, flags: i32) -> i32 {
+    // Outside an incident, a runtime's eventfd is real, so its epoll needs a real object at once.
+    let may_be_placeholder = sim.scheduler.is_incident;
+    let mut kernel = sim.devices.kernel.as_it_is(sim.scheduler);
+    let epoll = kernel.add_epoll();
+    placeholders::open(&mut kernel, epoll, flags, may_be_placeholder)
 }
 
 wrap! {
     @kernel
 
     fn epoll_create(sim, size: i32) -> i32 {
-        sim.scheduler.kernel.open_epoll(epoll_create::real(size))
+        if size > 0 { open_epoll(sim, 0) } else { fail(libc::EINVAL) }
     }
 
     fn epoll_create1(sim, flags: i32) -> i32 {
-        sim.scheduler.kernel.open_epoll(epoll_create1::real(flags))
+        if flags & !libc::EPOLL_CLOEXEC == 0 { open_epoll(sim, flags) } else { fail(libc::EINVAL) }
     }
 
     fn epoll_ctl(sim, instance: i32, operation: i32, fd: i32, event: *mut epoll_event) -> i32 {
-        let kernel = sim.scheduler.kernel_now();
-        let Some(Object::Epoll(epoll)) = kernel.object(instance) else { return epoll_ctl::real(instance, operation, fd, event) };
-        let result = match (kernel.object(fd), operation, kernel.is_watched(epoll, fd)) {
-            (None, ..) => epoll_ctl::real(instance, operation, fd, event),
-            (Some(Object::Epoll(_)), ..) => sim.refuse("`epoll_ctl` on another `epoll`"),
-            (_, libc::EPOLL_CTL_ADD, true) => fail(libc::EEXIST),
-            (_, libc::EPOLL_CTL_MOD | libc::EPOLL_CTL_DEL, false) => fail(libc::ENOENT),
-            _ => 0,
-        };
-        if result == 0 {
-            let wanted = (operation != libc::EPOLL_CTL_DEL).then(|| ((*event).events, (*event).u64));
-            sim.scheduler.kernel.set_interest(epoll, fd, wanted);
-            Descriptor { sim, fd }.inherit();
-        }
-        // Every tokio runtime watches a real socket for signals, which most tests never get.
-        if sim.scheduler.kernel.object(fd).is_none() && descriptor::status(fd).st_mode & libc::S_IFMT == libc::S_IFSOCK {
-            sim.deliver();
-            return result;
-        }
-        sim.delivered_on(fd, result)
+        Descriptor { sim, fd }.set_interest(instance, operation, event)
     }
 
     fn epoll_wait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {

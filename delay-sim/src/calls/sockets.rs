@@ -4,12 +4,14 @@
 use super::{confined, descriptors::Descriptor};
 use crate::{
     access::Address,
-    devices::incident::Call,
-    kernel::{Answer, Endpoint, Object, Socket},
+    devices::{Devices, incident::Call},
+    kernel::{Answer, Endpoint, Object, Socket, descriptors::FdKind},
     machine::errno::{answer, fail},
     real::{
         address,
-        descriptor::{self, at_once, is_blocking, is_ready},
+        descriptor::{at_once, is_blocking, is_ready},
+        files::own_socket,
+        placeholders::{self, is_plain_option},
     },
     turns::{Sim, incident::Faults},
     wire::{Disruption, End, Fact, Fault, Site},
@@ -43,11 +45,8 @@ impl Descriptor<'_> {
     /// `to` is null, or points to a socket address of its family's size.
     pub(super) unsafe fn addressed(&mut self, to: *const sockaddr) -> Option<usize> {
         let fd = self.fd;
-        let socket = self.sim.scheduler.kernel.socket(fd);
-        if socket.is_none()
-            && address::read(to).is_some()
-            && descriptor::status(fd).st_mode & libc::S_IFMT == libc::S_IFSOCK
-        {
+        let socket = self.sim.devices.kernel.socket(fd);
+        if socket.is_none() && address::read(to).is_some() && self.file_type() == libc::S_IFSOCK {
             self.sim.end(End::Unsupported, "it has an IP socket that does not come from libc's `socket`");
         }
         socket
@@ -57,15 +56,20 @@ impl Descriptor<'_> {
     /// `to` is null, or points to a whole socket address of `size` bytes.
     unsafe fn connect(&mut self, socket: usize, to: *const sockaddr, size: u32, site: Site) -> Result<(), i32> {
         let (host, is_stream) =
-            (self.sim.scheduler.kernel.sockets[socket].host, self.sim.scheduler.kernel.sockets[socket].is_stream());
+            (self.sim.devices.kernel.sockets[socket].host, self.sim.devices.kernel.sockets[socket].is_stream());
         if !is_stream {
             let is_undone = to.as_ref().is_some_and(|to| i32::from(to.sa_family) == libc::AF_UNSPEC);
             let peer = if is_undone {
                 None
             } else {
-                Some(self.sim.devices.hosts.destination(self.sim.scheduler, socket, address::read(to))?)
+                Some(self.sim.devices.hosts.destination(
+                    self.sim.scheduler,
+                    &mut self.sim.devices.kernel,
+                    socket,
+                    address::read(to),
+                )?)
             };
-            return self.sim.scheduler.kernel_now().associate(socket, peer);
+            return self.sim.devices.kernel.now(self.sim.scheduler).associate(socket, peer);
         }
         if let Some(result) = self.sim.outside.connect_to_server(self.sim.scheduler, self.sim.devices, socket, to, size)
         {
@@ -80,30 +84,24 @@ impl Descriptor<'_> {
                 &Endpoint::destination(host, address).address.to_string(),
             );
         }
-        let peer = self.sim.devices.hosts.destination(self.sim.scheduler, socket, address::read(to))?;
-        let injected = Faults::of(self.sim).inject_before(Call::Connect(peer.host)).map(|it| it.disruption);
-        self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, peer.host, site);
-        let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
-        let answer = match (
-            self.sim.scheduler.choose_fault(Fault::Drop, site, &outcomes),
-            self.sim.devices.hosts.offer_partition(self.sim.scheduler, host, peer.host, site),
-        ) {
-            _ if injected == Some(Disruption::Drop) => Answer::Refusal,
-            (0, None) if injected.is_none() => Answer::Usual,
-            (1, _) => Answer::Refusal,
-            _ => Answer::Silence,
-        };
+        let peer = self.sim.devices.hosts.destination(
+            self.sim.scheduler,
+            &mut self.sim.devices.kernel,
+            socket,
+            address::read(to),
+        )?;
+        let answer = answer_to_connect(self.sim, host, peer.host, site);
         self.sim.devices.race.connects(self.sim.scheduler, Some(peer.address));
-        let is_own_port = self.sim.scheduler.kernel.was_bound(peer.address.port());
-        let result = self.sim.scheduler.kernel_now().connect(socket, peer, answer);
-        let (kernel, port) = (&self.sim.scheduler.kernel, peer.address.port());
+        let is_own_port = self.sim.devices.kernel.was_bound(peer.address.port());
+        let result = self.sim.devices.kernel.now(self.sim.scheduler).connect(socket, peer, answer);
+        let (kernel, port) = (&self.sim.devices.kernel, peer.address.port());
         let may_be_outside = peer.address.ip().is_loopback() && port != 0 && !is_own_port;
         if may_be_outside && answer == Answer::Usual && kernel.sockets[socket].error == libc::ECONNREFUSED {
             self.sim.outside.refuses(self.sim.scheduler, self.sim.devices, &peer.address.to_string());
         }
-        self.sim.outside.deliver_rechecking(self.sim.scheduler);
+        self.sim.outside.deliver_rechecking(self.sim.scheduler, &mut self.sim.devices.kernel);
         if result == Err(libc::EINPROGRESS) && self.is_blocking(0) && self.await_events(libc::POLLOUT) {
-            return self.sim.scheduler.kernel_now().connect(socket, peer, answer);
+            return self.sim.devices.kernel.now(self.sim.scheduler).connect(socket, peer, answer);
         }
         result
     }
@@ -114,30 +112,28 @@ impl Descriptor<'_> {
         let fd = self.fd;
         self.sim.before_socket_use();
         self.inherit();
-        let Some(listener) = self.sim.scheduler.kernel.socket(fd) else {
+        let Some(listener) = self.sim.devices.kernel.socket(fd) else {
             let accept = |sim: &mut Sim| match at_once(fd, || accept4::real(fd, from, size, flags) as isize) {
                 // Only who would wait learns of a `shutdown`.
-                Err(libc::EAGAIN) if is_blocking(fd, 0) && is_ready(&sim.scheduler.kernel, fd, libc::POLLRDHUP) => {
+                Err(libc::EAGAIN)
+                    if is_blocking(&sim.devices.kernel, fd, 0)
+                        && is_ready(&sim.devices.kernel, fd, libc::POLLRDHUP) =>
+                {
                     Err(libc::EINVAL)
                 }
                 result => result,
             };
             let accepted = answer(
                 self.retry(libc::POLLIN, 0, accept)
-                    .map(|new| self.sim.files.owns_socket(self.sim.scheduler, new as i32)),
+                    .map(|new| own_socket(self.sim.scheduler, &mut self.sim.devices.kernel, new as i32)),
             );
             return self.sim.made_room(true, accepted);
         };
-        let accepted = self.retry(libc::POLLIN, 0, |sim| sim.scheduler.kernel_now().accept(listener));
+        let accepted = self.retry(libc::POLLIN, 0, |sim| sim.devices.kernel.now(sim.scheduler).accept(listener));
         answer(accepted.map(|accepted| {
-            let new = &self.sim.scheduler.kernel.sockets[accepted];
-            let fd = socket::real(if new.is_v6 { libc::AF_INET6 } else { libc::AF_INET }, libc::SOCK_STREAM | flags, 0);
-            for ((level, name), value) in new.options.iter().filter(|_| fd >= 0) {
-                setsockopt::real(fd, *level, *name, value.as_ptr().cast(), value.len() as u32);
-            }
+            let new = &self.sim.devices.kernel.sockets[accepted];
             new.peer.map(|peer| address::write(new.shown(peer.address), from, size));
-            self.sim.scheduler.kernel.sockets[accepted].never_blocks = flags & libc::SOCK_NONBLOCK != 0;
-            self.sim.scheduler.kernel.open(fd, Object::Socket(accepted))
+            open_socket(self.sim, accepted, flags)
         }))
     }
 
@@ -158,11 +154,28 @@ impl Descriptor<'_> {
     }
 }
 
+/// Offers the faults of a TCP connection from `host` to `peer`, and returns how the attempt is answered.
+fn answer_to_connect(sim: &mut Sim, host: usize, peer: usize, site: Site) -> Answer {
+    let injected = Faults::of(sim).inject_before(Call::Connect(peer)).map(|it| it.disruption);
+    let Devices { hosts, kernel, .. } = &mut *sim.devices;
+    hosts.offer_partial_partition(sim.scheduler, kernel, host, peer, site);
+    let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
+    match (
+        sim.scheduler.choose_fault(Fault::Drop, site, &outcomes),
+        hosts.offer_partition(sim.scheduler, kernel, host, peer, site),
+    ) {
+        _ if injected == Some(Disruption::Drop) => Answer::Refusal,
+        (0, None) if injected.is_none() => Answer::Usual,
+        (1, _) => Answer::Refusal,
+        _ => Answer::Silence,
+    }
+}
+
 impl Sim {
     /// # Safety
     /// `to` is null, or points to a socket address of its family's size.
     unsafe fn bind(&mut self, socket: usize, to: *const sockaddr) -> Result<(), i32> {
-        let me = &self.scheduler.kernel.sockets[socket];
+        let me = &self.devices.kernel.sockets[socket];
         let address: SocketAddr = match address::read(to) {
             Some(address) if address.is_ipv6() == me.is_v6 => address,
             _ => return Err(if me.is_v6 { libc::EINVAL } else { libc::EAFNOSUPPORT }),
@@ -173,12 +186,21 @@ impl Sim {
         }
         if address.port() != 0 {
             self.scheduler.facts.learn_item(Fact::Binds, &Address::Tcp(address).binding());
-            return self.scheduler.kernel_now().bind(socket, address);
+            return self.devices.kernel.now(self.scheduler).bind(socket, address);
         }
-        self.scheduler.kernel.seekers.push(socket);
+        self.devices.kernel.as_it_is(self.scheduler).seekers.push(socket);
         let port = if self.outside.access.has_real_ports { real_free_port() } else { 0 };
-        self.scheduler.kernel_now().bind(socket, (address.ip(), port).into())
+        self.devices.kernel.now(self.scheduler).bind(socket, (address.ip(), port).into())
     }
+}
+
+/// Gives a new `socket` its descriptor, with the `SOCK_*` bits of `flags`.
+fn open_socket(sim: &mut Sim, socket: usize, flags: i32) -> i32 {
+    let mut kernel = sim.devices.kernel.as_it_is(sim.scheduler);
+    let (new, flags) = (&kernel.sockets[socket], flags & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC));
+    // Only a real socket shows whether the machine has IPv6.
+    let is_plain = !new.is_v6 && new.options.iter().all(|(option, value)| is_plain_option(true, *option, value));
+    placeholders::open(&mut kernel, Object::Socket(socket), flags, is_plain)
 }
 
 wrap! {
@@ -188,7 +210,7 @@ wrap! {
         let any: IpAddr = match family {
             libc::AF_INET => Ipv4Addr::UNSPECIFIED.into(),
             libc::AF_INET6 => Ipv6Addr::UNSPECIFIED.into(),
-            libc::AF_UNIX | libc::AF_NETLINK => return sim.files.owns_socket(sim.scheduler, socket::real(family, kind, protocol)),
+            libc::AF_UNIX | libc::AF_NETLINK => return own_socket(sim.scheduler, &mut sim.devices.kernel, socket::real(family, kind, protocol)),
             _ => sim.refuse("`socket` with neither `AF_INET`, `AF_INET6` nor `AF_UNIX`"),
         };
         let is_stream = match (kind & 0xf, protocol) {
@@ -197,9 +219,20 @@ wrap! {
             _ => sim.refuse("`socket` for neither `TCP` nor `UDP`"),
         };
         let host = sim.scheduler.me().host;
-        let socket = sim.scheduler.kernel.add_socket(Socket::new(host, any, is_stream));
-        sim.scheduler.kernel.sockets[socket].never_blocks = kind & libc::SOCK_NONBLOCK != 0;
-        sim.scheduler.kernel.open(socket::real(family, kind, protocol), Object::Socket(socket))
+        if kind & !(0xf | libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC) != 0 {
+            return fail(libc::EINVAL);
+        }
+        let socket = sim.devices.kernel.as_it_is(sim.scheduler).add_socket(Socket::new(host, any, is_stream));
+        open_socket(sim, socket, kind)
+    }
+
+    fn socketpair(sim, family: i32, kind: i32, protocol: i32, fds: *mut [i32; 2]) -> i32 {
+        let result = socketpair::real(family, kind, protocol, fds);
+        for fd in fds.as_ref().filter(|_| result == 0).into_iter().flatten() {
+            let flags = libc::O_RDWR | kind & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
+            sim.devices.kernel.as_it_is(sim.scheduler).open(*fd, FdKind::PairedSocket, flags);
+        }
+        result
     }
 
     fn bind(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 as Bind {
@@ -213,12 +246,12 @@ wrap! {
     }
 
     fn listen(sim, fd: i32, backlog: i32) -> i32 {
-        let Some(socket) = sim.scheduler.kernel.socket(fd) else {
+        let Some(socket) = sim.devices.kernel.socket(fd) else {
             // Others can see the file of a Unix socket that does not listen yet.
             sim.before_socket_use();
             return listen::real(fd, backlog);
         };
-        answer(sim.scheduler.kernel_now().listen(socket, backlog).map(|()| 0))
+        answer(sim.devices.kernel.now(sim.scheduler).listen(socket, backlog).map(|()| 0))
     }
 
     fn connect(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 as Connect {
@@ -241,46 +274,57 @@ wrap! {
 
     fn shutdown(sim, fd: i32, how: i32) -> i32 {
         sim.before_socket_use();
-        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return sim.made_room(true, shutdown::real(fd, how)) };
-        let result = sim.scheduler.kernel_now().shutdown(socket, how);
+        let Some(socket) = sim.devices.kernel.socket(fd) else { return sim.made_room(true, shutdown::real(fd, how)) };
+        let result = sim.devices.kernel.now(sim.scheduler).shutdown(socket, how);
         sim.delivered_on(fd, answer(result.map(|()| 0)))
     }
 
     fn getsockname(sim, fd: i32, to: *mut sockaddr, size: *mut u32) -> i32 {
-        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return getsockname::real(fd, to, size) };
+        let Some(socket) = sim.devices.kernel.socket(fd) else { return getsockname::real(fd, to, size) };
         if let Some(real) = sim.outside.unix_link(sim.devices, socket) { return getsockname::real(real, to, size); }
-        let socket = &sim.scheduler.kernel.sockets[socket];
+        let socket = &sim.devices.kernel.sockets[socket];
         address::write(socket.shown(socket.local), to, size)
     }
 
     fn getpeername(sim, fd: i32, to: *mut sockaddr, size: *mut u32) -> i32 {
-        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return getpeername::real(fd, to, size) };
+        let Some(socket) = sim.devices.kernel.socket(fd) else { return getpeername::real(fd, to, size) };
         if let Some(real) = sim.outside.unix_link(sim.devices, socket) { return getpeername::real(real, to, size); }
-        let socket = &sim.scheduler.kernel_now().sockets[socket];
+        sim.devices.kernel.now(sim.scheduler);
+        let socket = &sim.devices.kernel.sockets[socket];
         answer(socket.connected_peer().map(|peer| address::write(socket.shown(peer.address), to, size)).ok_or(libc::ENOTCONN))
     }
 
     fn setsockopt(sim, fd: i32, level: i32, name: i32, value: *const c_void, size: u32) -> i32 {
-        let Some(socket) = sim.scheduler.kernel.socket(fd) else { return setsockopt::real(fd, level, name, value, size) };
+        let Some(socket) = sim.devices.kernel.socket(fd) else { return setsockopt::real(fd, level, name, value, size) };
         if let Some((.., option)) = REFUSED.iter().find(|it| (it.0, it.1) == (level, name)) {
             sim.refuse(&format!("`setsockopt` with `{option}`"));
         }
         // As on a kernel without segmentation offload.
-        let result = if level == libc::SOL_UDP { fail(libc::ENOPROTOOPT) } else { setsockopt::real(fd, level, name, value, size) };
+        if level == libc::SOL_UDP {
+            return fail(libc::ENOPROTOOPT);
+        }
+        let bytes = if value.is_null() { &[] } else { slice::from_raw_parts(value.cast(), size as usize) };
+        if !is_plain_option(sim.devices.kernel.sockets[socket].is_stream(), (level, name), bytes) {
+            Descriptor { sim, fd }.make_real();
+        }
+        let result = if sim.devices.kernel.descriptors.is_placeholder(fd) { 0 } else { setsockopt::real(fd, level, name, value, size) };
         if result == 0 && !value.is_null() {
-            let value = slice::from_raw_parts(value.cast(), size as usize).to_vec();
-            let (now, kernel) = (sim.scheduler.clock.now(), &mut sim.scheduler.kernel);
-            kernel.set_option(socket, (level, name), value, now);
+            let now = sim.scheduler.clock.now();
+            sim.devices.kernel.as_it_is(sim.scheduler).set_option(socket, (level, name), bytes.to_vec(), now);
         }
         result
     }
 
     fn getsockopt(sim, fd: i32, level: i32, name: i32, value: *mut c_void, size: *mut u32) -> i32 {
-        let socket = sim.scheduler.kernel.socket(fd).filter(|_| level == libc::SOL_SOCKET);
-        let number = match (socket.map(|socket| &mut sim.scheduler.kernel_now().sockets[socket]), name) {
-            (Some(socket), libc::SO_ERROR) => mem::take(&mut socket.error),
-            (Some(socket), libc::SO_ACCEPTCONN) => socket.is_listening().into(),
-            _ => return getsockopt::real(fd, level, name, value, size),
+        let socket = sim.devices.kernel.socket(fd).filter(|_| level == libc::SOL_SOCKET);
+        let number = match (socket, name) {
+            (Some(socket), libc::SO_ERROR) => mem::take(&mut sim.devices.kernel.now(sim.scheduler).sockets[socket].error),
+            (Some(socket), libc::SO_ACCEPTCONN) => sim.devices.kernel.now(sim.scheduler).sockets[socket].is_listening().into(),
+            _ => {
+                socket.inspect(|_| _ = sim.devices.kernel.now(sim.scheduler));
+                Descriptor { sim, fd }.make_real();
+                return getsockopt::real(fd, level, name, value, size);
+            }
         };
         address::copy_out(&number, value.cast(), size)
     }

@@ -1,6 +1,11 @@
 //! Calls by number, signals, and the calls that are not simulated.
 
-use super::{descriptors, files, io, locks::Word, maps, readiness, repeatable, sockets, threads};
+use super::{
+    descriptors::{self, expose, not_modelled},
+    files, io,
+    locks::Word,
+    maps, readiness, repeatable, sockets, threads,
+};
 use crate::{
     machine::errno::fail,
     places::signatures::{self, Arguments, SYS_RENAMEAT, Signature},
@@ -114,7 +119,7 @@ unsafe fn open_with_options(arguments: Arguments) -> c_long {
 wrap! {
     fn syscall(sim, number: c_long, a1: usize, a2: usize, a3: usize, a4: usize, a5: usize, a6: usize) -> c_long {
         if let Some((_, call)) = NOT_MODELLED.iter().find(|(known, _)| *known == number) {
-            sim.files.is_not_modelled(sim.scheduler, call);
+            not_modelled(sim, call);
         }
         if let Some((function, width)) = namesake(number, &sim.scheduler.schedule.settings) {
             // Arguments beyond those that a function has are in registers that it ignores.
@@ -138,7 +143,12 @@ wrap! {
             // Callers of these have a way for older kernels.
             libc::SYS_io_uring_setup | libc::SYS_epoll_pwait2 | libc::SYS_clone3 => fail(libc::ENOSYS),
             libc::SYS_openat2 => open_with_options([a1, a2, a3, a4, a5, a6]),
-            _ => guarded_system_call(number, [a1, a2, a3, a4, a5, a6]),
+            _ => {
+                if number == libc::SYS_close_range || [a1, a2].iter().any(|fd| sim.devices.kernel.descriptors.get(*fd as i32).is_some()) {
+                    expose(sim);
+                }
+                guarded_system_call(number, [a1, a2, a3, a4, a5, a6])
+            }
         }
     }
 
@@ -157,10 +167,11 @@ wrap! {
 
     // This could block in the kernel. When it fails, std copies by reading and writing.
     fn splice(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {
-        let may_block = flags & libc::SPLICE_F_NONBLOCK == 0 || [from, to].iter().any(|fd| sim.scheduler.kernel.object(*fd).is_some());
-        if !may_block && descriptor::status(to).st_mode & libc::S_IFMT == libc::S_IFREG {
-            sim.files.is_not_modelled(sim.scheduler, "`splice` to a file");
+        let may_block = flags & libc::SPLICE_F_NONBLOCK == 0 || [from, to].iter().any(|fd| sim.devices.kernel.object(*fd).is_some());
+        if !may_block && descriptor::file_type(&sim.devices.kernel, to) == libc::S_IFREG {
+            not_modelled(sim, "`splice` to a file");
         }
+        sim.devices.kernel.table().set_offset(from, None);
         if may_block { fail(libc::EINVAL) } else { sim.delivered(splice::real(from, at, to, offset, length, flags)) }
     }
 

@@ -15,13 +15,21 @@ use crate::{
     turns::{
         Sim,
         memory::{announce_checks, thread_key},
+        workers::Pthread,
     },
-    wire::{End, Kind, Site},
+    wire::{End, Kind, Rule, Site, THREADS_MAX},
 };
-use libc::{c_void, pthread_t, timespec};
-use std::{ptr, sync::LazyLock};
+use libc::{c_char, c_void, pthread_t, timespec};
+use std::{ffi::CStr, ptr, sync::LazyLock};
 
 const NO_HOOKS_IN_STD: &str = "the schedule needs --check-memory, and this test was not built for that";
+
+/// The size of a thread's name in Linux, with its final zero.
+const NAME_BYTES: usize = 16;
+
+unsafe extern "C" {
+    fn pthread_attr_getdetachstate(attributes: *const libc::pthread_attr_t, state: *mut i32) -> i32;
+}
 
 type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
 
@@ -43,7 +51,9 @@ extern "C" fn end_after(rounds: *mut c_void) {
         sim.memory.release(thread_key(sim.threads.gates[&me]));
         sim.scheduler.narrate(Kind::Exits, Site::default(), 0);
         sim.scheduler.wake(usize::MAX, |wait| *wait == Wait::End(me));
-        // It stays here for good. Really ending would free memory while the next thread runs.
+        // SAFETY: the call has no preconditions.
+        update_thread(&mut sim, unsafe { libc::pthread_self() }, |thread| thread.has_finished = true);
+        // The thread stays here for good. Really ending would free memory while the next thread runs.
         sim.switch();
     }
 }
@@ -67,6 +77,22 @@ fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void) -> *mut c
     result
 }
 
+/// Applies a `change` to the thread `id`, and releases that thread if it is both finished and detached. Returns whether the thread is known.
+fn update_thread(sim: &mut Sim, id: pthread_t, change: impl FnOnce(&mut Pthread)) -> bool {
+    let Some(thread) = sim.threads.pthreads.get_mut(&id) else { return false };
+    change(thread);
+    if let Pthread { process, is_detached: true, has_finished: true } = *thread {
+        sim.threads.pthreads.remove(&id);
+        sim.threads.names.remove(&id);
+        if sim.scheduler.follows(Rule::ThreadReuse) {
+            // SAFETY: the thread is finished, and its id is no longer valid.
+            let memory = unsafe { sim.threads.gates[&process].return_donor() };
+            sim.memory.forget(memory.unwrap_or_default());
+        }
+    }
+    true
+}
+
 impl Sim {
     fn sleep(&mut self, deadline: u64) -> i32 {
         self.mark_wait();
@@ -84,6 +110,9 @@ pub(super) extern "C" fn gettid() -> i32 {
 
 wrap! {
     fn pthread_create(sim, id: *mut pthread_t, attributes: *const libc::pthread_attr_t, routine: Routine, argument: *mut c_void) -> i32 {
+        if sim.threads.pthreads.len() >= THREADS_MAX && sim.scheduler.follows(Rule::ThreadReuse) {
+            sim.end(End::TooManyThreads, &frames::site().to_string());
+        }
         let (handle, gate) = match gates::spawn(attributes, Box::new(move |gate| begin(gate, routine, argument))) {
             Ok(started) => started,
             Err(error) => return error,
@@ -96,18 +125,23 @@ wrap! {
         }
         sim.memory.release(thread_key(gate));
         sim.threads.gates.insert(thread, gate);
-        sim.threads.pthreads.insert(handle, thread);
+        let mut state = libc::PTHREAD_CREATE_JOINABLE;
+        if !attributes.is_null() { pthread_attr_getdetachstate(attributes, &raw mut state); }
+        let is_detached = state == libc::PTHREAD_CREATE_DETACHED;
+        sim.threads.pthreads.insert(handle, Pthread { process: thread, is_detached, has_finished: false });
         *id = handle;
         0
     }
 
     // A coroutine has no kernel thread that could get the signal.
     fn pthread_kill(sim, id: pthread_t, signal: i32) -> i32 {
+        // The handler may write to a real descriptor.
+        sim.outside.quiet_epolls.note_real_use();
         pthread_kill::real(if sim.threads.pthreads.contains_key(&id) { libc::pthread_self() } else { id }, signal)
     }
 
     fn pthread_join(sim, id: pthread_t, result: *mut *mut c_void) -> i32 {
-        let Some(thread) = sim.threads.pthreads.remove(&id) else { return libc::pthread_join(id, result) };
+        let Some(&Pthread { process: thread, .. }) = sim.threads.pthreads.get(&id) else { return libc::pthread_join(id, result) };
         if !sim.scheduler.processes[thread].has_ended {
             sim.mark_wait();
             sim.block(Wait::End(thread), None);
@@ -116,6 +150,27 @@ wrap! {
         sim.memory.acquire(thread_key(sim.threads.gates[&thread]));
         sim.scheduler.order(thread, sim.scheduler.current);
         if let Some(result) = result.as_mut() { *result = sim.scheduler.processes[thread].result as *mut c_void; }
+        update_thread(sim, id, |thread| thread.is_detached = true);
+        0
+    }
+
+    fn pthread_detach(sim, id: pthread_t) -> i32 {
+        if update_thread(sim, id, |thread| thread.is_detached = true) { 0 } else { pthread_detach::real(id) }
+    }
+
+    // Real threads keep real names, for the debugger.
+    fn pthread_setname_np(sim, id: pthread_t, name: *const c_char) -> i32 where gates::are_coroutines() => {
+        let name = CStr::from_ptr(name);
+        if name.count_bytes() >= NAME_BYTES { return libc::ERANGE; }
+        sim.threads.names.insert(id, name.to_owned());
+        0
+    }
+
+    fn pthread_getname_np(sim, id: pthread_t, into: *mut c_char, size: usize) -> i32 where gates::are_coroutines() => {
+        let Some(name) = sim.threads.names.get(&id).filter(|_| size >= NAME_BYTES) else {
+            return pthread_getname_np::real(libc::pthread_self(), into, size);
+        };
+        ptr::copy(name.as_ptr(), into, name.count_bytes() + 1);
         0
     }
 

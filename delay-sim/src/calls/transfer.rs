@@ -3,7 +3,7 @@
 use super::{
     ancillary::{self, Arrival},
     buffers,
-    descriptors::{Descriptor, ioctl},
+    descriptors::{Descriptor, expose, ioctl},
 };
 use crate::{
     devices::{fault_points::Before, incident::Call},
@@ -57,7 +57,7 @@ impl Transfer<'_> {
         let Self { fd, site, .. } = *self;
         let first = buffers::parts(message).iter().find(|part| part.iov_len > 0)?;
         let whole = first.iov_len.min(available);
-        if whole < 2 || site.caller == 0 || !self.has_short_io() || !is_stream(fd) {
+        if whole < 2 || site.caller == 0 || !self.has_short_io() || !is_stream(&self.sim.devices.kernel, fd) {
             return None;
         }
         let outcomes = match events {
@@ -65,7 +65,7 @@ impl Transfer<'_> {
             _ => ["writes only half of the bytes", "writes only one byte", "writes one byte less"],
         };
         // What a client library does with a short read says nothing about the program, and every test would report it.
-        let socket = self.sim.scheduler.kernel.socket(fd);
+        let socket = self.sim.devices.kernel.socket(fd);
         let relevance = match socket.and_then(|socket| self.sim.devices.servers.connection_of(socket)) {
             _ if site.is_direct() => Some(Relevance::Baseline),
             Some(connection) if self.sim.outside.links[connection].is_named => None,
@@ -75,7 +75,7 @@ impl Transfer<'_> {
         let iov_len = [whole / 2, 1, whole - 1][alternative.checked_sub(1)? as usize];
         self.sim.scheduler.facts.learn(Fact::HasShortIo, "");
         self.sim.scheduler.history.set_effect(Effect::ShortIo);
-        self.sim.scheduler.kernel_now().signal_again(fd, events);
+        self.sim.devices.kernel.now(self.sim.scheduler).signal_again(fd, events);
         Some(iovec { iov_len, ..*first })
     }
 
@@ -83,13 +83,11 @@ impl Transfer<'_> {
     /// `message` is valid for `recvmsg`.
     pub(super) unsafe fn receive(&mut self, message: &mut msghdr) -> isize {
         let Self { fd, flags, site, .. } = *self;
-        let result = match self.sim.scheduler.kernel.socket(fd) {
+        let result = match self.sim.devices.kernel.socket(fd) {
             Some(_) if flags & (libc::MSG_OOB | libc::MSG_ERRQUEUE) != 0 => {
                 self.sim.refuse("`recv` with `MSG_OOB` or `MSG_ERRQUEUE`")
             }
-            Some(socket) if self.sim.scheduler.kernel.sockets[socket].is_stream() => {
-                self.receive_bytes(socket, message)
-            }
+            Some(socket) if self.sim.devices.kernel.sockets[socket].is_stream() => self.receive_bytes(socket, message),
             socket => Descriptor { sim: self.sim, fd }.retry(libc::POLLIN, flags, |sim| {
                 let result = match socket {
                     Some(socket) => Transfer { sim, fd, flags, site }.receive_datagram(socket, message),
@@ -97,8 +95,8 @@ impl Transfer<'_> {
                 };
                 // After `shutdown`, a socket for datagrams has an end only for those who would wait.
                 if result == Err(libc::EAGAIN)
-                    && is_blocking(fd, flags)
-                    && is_ready(&sim.scheduler.kernel, fd, libc::POLLRDHUP)
+                    && is_blocking(&sim.devices.kernel, fd, flags)
+                    && is_ready(&sim.devices.kernel, fd, libc::POLLRDHUP)
                 {
                     (message.msg_namelen, message.msg_controllen, message.msg_flags) = (0, 0, 0);
                     return Ok(0);
@@ -106,7 +104,7 @@ impl Transfer<'_> {
                 result
             }),
         };
-        let result = self.sim.made_room(self.sim.scheduler.kernel.socket(fd).is_none(), answer(result));
+        let result = self.sim.made_room(self.sim.devices.kernel.socket(fd).is_none(), answer(result));
         self.sim.polled(result)
     }
 
@@ -117,7 +115,10 @@ impl Transfer<'_> {
         let (mut available, mut asked) = (0, *message);
         ioctl::real(fd, libc::FIONREAD, &raw mut available);
         let wants_all = flags & libc::MSG_WAITALL != 0;
-        if wants_all && (1..buffers::length(message)).contains(&(available as usize)) && is_stream(fd) {
+        if wants_all
+            && (1..buffers::length(message)).contains(&(available as usize))
+            && is_stream(&self.sim.devices.kernel, fd)
+        {
             self.sim.refuse("`recv` with `MSG_WAITALL` on `AF_UNIX`");
         }
         let mut short = self.shortened(message, if wants_all { 0 } else { available as usize }, IN);
@@ -134,28 +135,28 @@ impl Transfer<'_> {
     unsafe fn receive_bytes(&mut self, socket: usize, message: &mut msghdr) -> Result<isize, i32> {
         let Self { fd, flags, site, .. } = *self;
         let (wanted, peeks) = (buffers::length(message), flags & libc::MSG_PEEK != 0);
-        let wants_all = flags & libc::MSG_WAITALL != 0 && is_blocking(fd, flags);
+        let wants_all = flags & libc::MSG_WAITALL != 0 && is_blocking(&self.sim.devices.kernel, fd, flags);
         if wants_all && peeks {
             self.sim.refuse("`recv` with `MSG_WAITALL` and `MSG_PEEK`");
         }
         let take = |sim: &mut Sim, most: usize| {
             Descriptor { sim, fd }.retry(libc::POLLIN, flags, |sim| {
-                let available = if wants_all { 0 } else { sim.scheduler.kernel_now().available(socket) };
+                let available = if wants_all { 0 } else { sim.devices.kernel.now(sim.scheduler).available(socket) };
                 let most = Transfer { sim, fd, flags, site }
                     .shortened(message, available, IN)
                     .map_or(most, |short| short.iov_len);
-                sim.scheduler.kernel_now().receive_bytes(socket, most, peeks)
+                sim.devices.kernel.now(sim.scheduler).receive_bytes(socket, most, peeks)
             })
         };
         let mut bytes = take(self.sim, wanted)?;
-        self.sim.devices.handlers.receives(self.sim.scheduler, socket, &bytes);
+        self.sim.devices.handlers.receives(self.sim.scheduler, &self.sim.devices.kernel, socket, &bytes);
         while wants_all && !bytes.is_empty() && bytes.len() < wanted {
             self.sim.deliver();
             match take(self.sim, wanted - bytes.len()) {
                 Ok(more) if !more.is_empty() => bytes.extend(more),
                 Err(error) if error != libc::EAGAIN => {
                     // For the next call.
-                    self.sim.scheduler.kernel.sockets[socket].error = error;
+                    self.sim.devices.kernel.as_it_is(self.sim.scheduler).sockets[socket].error = error;
                     break;
                 }
                 _ => break,
@@ -170,8 +171,8 @@ impl Transfer<'_> {
     unsafe fn receive_datagram(&mut self, socket: usize, message: &mut msghdr) -> Result<isize, i32> {
         let flags = self.flags;
         let peeks = flags & libc::MSG_PEEK != 0;
-        let datagram = self.sim.scheduler.kernel_now().receive_datagram(socket, peeks)?;
-        let (socket, copied) = (&self.sim.scheduler.kernel.sockets[socket], buffers::scatter(&datagram.bytes, message));
+        let datagram = self.sim.devices.kernel.now(self.sim.scheduler).receive_datagram(socket, peeks)?;
+        let (socket, copied) = (&self.sim.devices.kernel.sockets[socket], buffers::scatter(&datagram.bytes, message));
         address::write(socket.shown(datagram.from), message.msg_name.cast(), &raw mut message.msg_namelen);
         message.msg_flags = if copied < datagram.bytes.len() { libc::MSG_TRUNC } else { 0 };
         let date = self.sim.epochs.shown(NodeClock::of(self.sim.scheduler), libc::CLOCK_REALTIME, datagram.time);
@@ -184,7 +185,12 @@ impl Transfer<'_> {
     pub(super) unsafe fn send(&mut self, message: &msghdr) -> isize {
         let Self { fd, flags, .. } = *self;
         self.sim.crash_point(Before::Output);
-        let (mut asked, is_whole) = (*message, !self.has_short_io() || is_blocking(fd, flags));
+        // The message may pass descriptors to another process, or give this one copies that the table does not know.
+        if message.msg_controllen > 0 && self.sim.devices.kernel.socket(fd).is_none() {
+            expose(self.sim);
+        }
+        let (mut asked, is_whole) =
+            (*message, !self.has_short_io() || is_blocking(&self.sim.devices.kernel, fd, flags));
         let mut short = self.shortened(message, if is_whole { 0 } else { usize::MAX }, OUT);
         if let Some(short) = &mut short {
             (asked.msg_iov, asked.msg_iovlen) = (short, 1);
@@ -192,7 +198,7 @@ impl Transfer<'_> {
         let socket = Descriptor { sim: self.sim, fd }.addressed(message.msg_name.cast());
         let result = match socket {
             Some(_) if flags & libc::MSG_OOB != 0 => self.sim.refuse("`send` with `MSG_OOB`"),
-            Some(socket) if self.sim.scheduler.kernel.sockets[socket].is_stream() => {
+            Some(socket) if self.sim.devices.kernel.sockets[socket].is_stream() => {
                 answer(self.send_bytes(socket, &buffers::gather(&asked)))
             }
             Some(socket) => answer(self.send_datagram(socket, &asked)),
@@ -225,7 +231,7 @@ impl Transfer<'_> {
 
     fn send_bytes(&mut self, socket: usize, bytes: &[u8]) -> Result<isize, i32> {
         let Self { fd, flags, site, .. } = *self;
-        let (me, mut release) = (&self.sim.scheduler.kernel.sockets[socket], 0);
+        let (me, mut release) = (&self.sim.devices.kernel.sockets[socket], 0);
         let (host, peer, connection) = (me.host, me.connected_peer(), self.sim.devices.servers.connection_of(socket));
         self.sim.note_obstacle(connection, bytes);
         let follows_requests = connection.is_none() && self.sim.scheduler.has(Switch::RaceRequests);
@@ -235,15 +241,26 @@ impl Transfer<'_> {
         if let Some(peer) = peer.filter(|_| connection.is_none()) {
             match self.drop_before_write(peer.host, bytes.len()) {
                 Some(Disruption::LostWrite) => {
-                    if let Some(length) = self.sim.scheduler.kernel_now().lose_write(socket, bytes) {
+                    if let Some(length) = self.sim.devices.kernel.now(self.sim.scheduler).lose_write(socket, bytes) {
                         return Ok(length as isize);
                     }
                 }
-                Some(_) => self.sim.scheduler.kernel_now().reset(socket),
+                Some(_) => self.sim.devices.kernel.now(self.sim.scheduler).reset(socket),
                 None => {}
             }
-            release = self.sim.devices.hosts.offer_partition(self.sim.scheduler, host, peer.host, site).unwrap_or(0);
-            self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, peer.host, site);
+            release = self
+                .sim
+                .devices
+                .hosts
+                .offer_partition(self.sim.scheduler, &mut self.sim.devices.kernel, host, peer.host, site)
+                .unwrap_or(0);
+            self.sim.devices.hosts.offer_partial_partition(
+                self.sim.scheduler,
+                &mut self.sim.devices.kernel,
+                host,
+                peer.host,
+                site,
+            );
         }
         Descriptor { sim: self.sim, fd }.write_all(flags, bytes.len(), |sim, sent| {
             // A long write blocks, and goes on as a new request.
@@ -252,13 +269,19 @@ impl Transfer<'_> {
                 let beyond =
                     (site.own == 0 && sim.scheduler.who().1 == 0).then(frames::own_caller_of_runtime).flatten();
                 let (own, stack) = beyond.unwrap_or((site.own, frames::stack_hash().unwrap_or(0)));
-                release = sim.devices.servers.before_request(sim.scheduler, connection, Site { own, ..site }, stack);
+                release = sim.devices.servers.before_request(
+                    sim.scheduler,
+                    &mut sim.devices.kernel,
+                    connection,
+                    Site { own, ..site },
+                    stack,
+                );
             }
-            let length = sim.scheduler.kernel_now().send_bytes(socket, &bytes[sent..], release)?;
+            let length = sim.devices.kernel.now(sim.scheduler).send_bytes(socket, &bytes[sent..], release)?;
             if follows_requests {
                 sim.devices.race.after_sending(sim.scheduler, socket, &bytes[sent..sent + length]);
             } else {
-                sim.devices.race.sent_outside(sim.scheduler, socket, &bytes[sent..sent + length]);
+                sim.devices.race.sent_outside(sim.scheduler, &sim.devices.kernel, socket, &bytes[sent..sent + length]);
             }
             Ok(length)
         })
@@ -268,23 +291,35 @@ impl Transfer<'_> {
     /// `message` is valid for `sendmsg`.
     unsafe fn send_datagram(&mut self, socket: usize, message: &msghdr) -> Result<isize, i32> {
         let site = self.site;
-        let to = match self.sim.scheduler.kernel.sockets[socket].peer {
+        let to = match self.sim.devices.kernel.sockets[socket].peer {
             peer if message.msg_name.is_null() => {
-                self.sim.scheduler.kernel.with_owner(false, peer.ok_or(libc::EDESTADDRREQ)?)
+                self.sim.devices.kernel.with_owner(false, peer.ok_or(libc::EDESTADDRREQ)?)
             }
             _ => self.sim.devices.hosts.destination(
                 self.sim.scheduler,
+                &mut self.sim.devices.kernel,
                 socket,
                 address::read(message.msg_name.cast()),
             )?,
         };
-        let me = &self.sim.scheduler.kernel.sockets[socket];
+        let me = &self.sim.devices.kernel.sockets[socket];
         let (host, class) = (me.host, ancillary::class(me, message, to.address.is_ipv4()));
         let injected = Faults::of(self.sim).inject_before(Call::Datagram(to.host, buffers::length(message)));
-        self.sim.devices.hosts.offer_partial_partition(self.sim.scheduler, host, to.host, site);
-        let is_lost = self.sim.scheduler.kernel_now().cut_until(host, to.host).is_some()
-            || self.sim.devices.hosts.offer_partition(self.sim.scheduler, host, to.host, site).is_some()
-            || self.sim.scheduler.kernel.cut_until(host, to.host).is_some()
+        self.sim.devices.hosts.offer_partial_partition(
+            self.sim.scheduler,
+            &mut self.sim.devices.kernel,
+            host,
+            to.host,
+            site,
+        );
+        let is_lost = self.sim.devices.kernel.now(self.sim.scheduler).cut_until(host, to.host).is_some()
+            || self
+                .sim
+                .devices
+                .hosts
+                .offer_partition(self.sim.scheduler, &mut self.sim.devices.kernel, host, to.host, site)
+                .is_some()
+            || self.sim.devices.kernel.cut_until(host, to.host).is_some()
             || self.sim.scheduler.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
         let delays = match injected {
             Some(copy) if copy.disruption == Disruption::Duplicate && !is_lost => vec![0, copy.lasts * MILLISECOND],
@@ -297,8 +332,9 @@ impl Transfer<'_> {
             _ => Vec::new(),
         };
         self.sim
-            .scheduler
-            .kernel_now()
+            .devices
+            .kernel
+            .now(self.sim.scheduler)
             .send_datagram(socket, to, &buffers::gather(message), class, &delays)
             .map(|length| length as isize)
     }

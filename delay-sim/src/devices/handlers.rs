@@ -6,6 +6,7 @@
 use crate::{
     history::{Who, log::Entry},
     http,
+    kernel::Kernel,
     scenario::{CALLER, REQUESTS},
     scheduler::Scheduler,
     wire::{Event, Kind, MAIN, Rule, Switch},
@@ -51,10 +52,10 @@ impl Handlers {
         self.sockets.extend(self.caller_of(scheduler.who()).map(|caller| (socket, caller)));
     }
 
-    pub(crate) fn receives(&mut self, scheduler: &Scheduler, socket: usize, bytes: &[u8]) {
+    pub(crate) fn receives(&mut self, scheduler: &Scheduler, kernel: &Kernel, socket: usize, bytes: &[u8]) {
         if scheduler.has(Switch::RaceRequests) && http::begins_request(bytes) {
             self.servers.insert(scheduler.who());
-            if let Some(caller) = scheduler.kernel.other_end(socket).and_then(|client| self.sockets.get(&client)) {
+            if let Some(caller) = kernel.other_end(socket).and_then(|client| self.sockets.get(&client)) {
                 self.is_caller(scheduler, *caller);
             }
         }

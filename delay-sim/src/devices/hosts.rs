@@ -1,6 +1,7 @@
 //! Hosts, their addresses, partitions and crashes. Host 0 is the test itself.
 
 use crate::{
+    devices::kernel::KernelDevice,
     kernel::{Endpoint, address_of},
     scheduler::{Process, Scheduler, Wait},
     wire::{Act, Fact, Fault, MILLISECOND, Rule, Site, TEST_HOST},
@@ -101,6 +102,7 @@ impl Hosts {
     pub(crate) fn offer_partition(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         from: usize,
         to: usize,
         site: Site,
@@ -114,7 +116,7 @@ impl Hosts {
             let heals = scheduler.clock.after(length);
             if scheduler.follows(Rule::Retransmission) {
                 for link in [(from, to), (to, from)] {
-                    scheduler.kernel_now().cut(link, heals);
+                    kernel.now(scheduler).cut(link, heals);
                 }
             } else {
                 self.heals.insert(pair, heals);
@@ -124,10 +126,17 @@ impl Hosts {
     }
 
     /// Lets the schedule cut the link over which `from` is about to send, in that direction or in both. The kernel applies the cut.
-    pub(crate) fn offer_partial_partition(&self, scheduler: &mut Scheduler, from: usize, to: usize, site: Site) {
+    pub(crate) fn offer_partial_partition(
+        &self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        from: usize,
+        to: usize,
+        site: Site,
+    ) {
         if from == to
             || !scheduler.budgets.may_deviate_with(Fault::PartialPartition)
-            || scheduler.kernel_now().cut_until(from, to).is_some()
+            || kernel.now(scheduler).cut_until(from, to).is_some()
         {
             return;
         }
@@ -138,7 +147,7 @@ impl Hosts {
         let directions = scheduler.choose_fault(Fault::PartialPartition, site, &[&one_way, &two_way]);
         let heals = scheduler.clock.after(length);
         for (from, to) in [(from, to), (to, from)].into_iter().take(directions as usize) {
-            scheduler.kernel.cut((from, to), heals);
+            kernel.as_it_is(scheduler).cut((from, to), heals);
         }
     }
 
@@ -190,10 +199,11 @@ impl Hosts {
     pub(crate) fn destination(
         &self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         socket: usize,
         to: Option<SocketAddr>,
     ) -> Result<Endpoint, i32> {
-        let me = &scheduler.kernel.sockets[socket];
+        let me = &kernel.sockets[socket];
         let address = match to {
             Some(address) if address.is_ipv6() == me.is_v6 => address,
             Some(address) if me.is_v6 && !me.is_stream() => address,
@@ -207,6 +217,6 @@ impl Hosts {
         if host.is_none() {
             scheduler.facts.learn(Fact::Unreachable, &address.to_string());
         }
-        Ok(scheduler.kernel.with_owner(me.is_stream(), Endpoint::destination(host.ok_or(libc::ENETUNREACH)?, address)))
+        Ok(kernel.with_owner(me.is_stream(), Endpoint::destination(host.ok_or(libc::ENETUNREACH)?, address)))
     }
 }

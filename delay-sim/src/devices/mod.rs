@@ -10,6 +10,7 @@ pub(crate) mod guards;
 pub(crate) mod handlers;
 pub(crate) mod hosts;
 pub(crate) mod incident;
+pub(crate) mod kernel;
 pub(crate) mod outages;
 pub(crate) mod race;
 pub(crate) mod servers;
@@ -32,6 +33,7 @@ use guards::Guards;
 use handlers::Handlers;
 use hosts::Hosts;
 use incident::Injector;
+use kernel::KernelDevice;
 use outages::Outages;
 use race::Race;
 use servers::Servers;
@@ -42,6 +44,7 @@ use yields::Yields;
 
 /// The devices of one execution. The [`disk::Disk`] is not among them: it belongs to the real files that it describes.
 pub(crate) struct Devices {
+    pub(crate) kernel: KernelDevice,
     pub(crate) tasks: Tasks,
     pub(crate) guards: Guards,
     pub(crate) sleeps: Sleeps,
@@ -66,6 +69,7 @@ impl Devices {
         let (handlers, sqlite) = Default::default();
         let (outages, injector) = (Outages::default(), Injector::new(schedule));
         Self {
+            kernel: KernelDevice::new(&schedule.settings),
             tasks,
             guards,
             sleeps,

@@ -5,6 +5,7 @@
 
 use super::hosts::Hosts;
 use crate::{
+    devices::kernel::KernelDevice,
     kernel::{Barrier, Link},
     scheduler::{Scheduler, Wait, node_clock::NodeClock, queue::Turn},
     wire::{Act, Kind, MILLISECOND, Site},
@@ -136,6 +137,7 @@ impl Outages {
     pub(crate) fn begin(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         hosts: &Hosts,
         outage: Outage,
         source: Source,
@@ -144,7 +146,7 @@ impl Outages {
         if self.0.iter().all(|known| (&known.0, known.1) != (&outage, source)) {
             outage.narrate(scheduler, hosts, Act::Outage, source, site);
             self.0.push((outage, source));
-            self.apply(scheduler, hosts);
+            self.apply(scheduler, kernel, hosts);
         }
     }
 
@@ -152,6 +154,7 @@ impl Outages {
     pub(crate) fn end(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         hosts: &Hosts,
         site: Site,
         is_over: impl Fn(&Outage, Source) -> bool,
@@ -162,11 +165,11 @@ impl Outages {
                 scheduler.wake(1, |wait| *wait == Wait::Crash(node));
             }
         }
-        self.apply(scheduler, hosts);
+        self.apply(scheduler, kernel, hosts);
     }
 
     /// Brings the links, the clocks and the paused hosts up to date. A new host needs that too.
-    pub(crate) fn apply(&self, scheduler: &mut Scheduler, hosts: &Hosts) {
+    pub(crate) fn apply(&self, scheduler: &mut Scheduler, kernel: &mut KernelDevice, hosts: &Hosts) {
         let (mut barriers, mut paused, mut jitter) = (BTreeMap::new(), Vec::new(), None);
         scheduler.node_clocks.resize(hosts.nodes.len() + 1, NodeClock::default());
         for (outage, _) in &self.0 {
@@ -177,15 +180,15 @@ impl Outages {
             match outage {
                 Outage::Pause(node) => paused.push(*node),
                 Outage::Latency(most) => jitter = Some((scheduler.schedule.seed, *most)),
-                Outage::Unreachable => scheduler.kernel.links.reports_unreachable = true,
-                Outage::SmallBuffers => scheduler.kernel.links.has_small_buffers = true,
+                Outage::Unreachable => kernel.as_it_is(scheduler).links.reports_unreachable = true,
+                Outage::SmallBuffers => kernel.as_it_is(scheduler).links.has_small_buffers = true,
                 Outage::Skew(node, skew) => scheduler.node_clocks[*node].skew = u64::from(*skew) * MILLISECOND,
                 Outage::Drift(node, drift) => scheduler.node_clocks[*node].start_drift(*drift, scheduler.clock.now()),
                 _ => {}
             }
         }
-        scheduler.kernel_now().links.jitter = jitter;
-        scheduler.kernel.set_barriers(barriers);
+        kernel.now(scheduler).links.jitter = jitter;
+        kernel.as_it_is(scheduler).set_barriers(barriers);
         scheduler.paused_hosts = paused;
         for process in std::mem::take(&mut scheduler.suspended) {
             scheduler.enqueue(process, Turn::Ranked);

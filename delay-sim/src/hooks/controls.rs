@@ -60,8 +60,8 @@ impl Sim {
             (Control::AddNode, _) => return add_node(self, text),
             (Control::RunsClosuresOnNodes, _) => return self.scheduler.follows(Rule::WholeNodes),
             (Control::ShareLoopback, _) => {
-                self.scheduler.kernel.shares_ports |= !self.devices.hosts.has_nodes();
-                return self.scheduler.kernel.shares_ports;
+                self.devices.kernel.as_it_is(self.scheduler).shares_ports |= !self.devices.hosts.has_nodes();
+                return self.devices.kernel.shares_ports;
             }
             (Control::EnterNode, Some(host)) => {
                 self.devices.hosts.enter_node(self.scheduler, host);
@@ -102,7 +102,9 @@ impl Sim {
 
 fn restart_node(sim: &mut Sim, host: usize, name: &str) {
     if sim.devices.outages.is_down(host) {
-        sim.devices.outages.end(sim.scheduler, &sim.devices.hosts, frames::site(), |it, _| it.keeps_down(host));
+        sim.devices.outages.end(sim.scheduler, &mut sim.devices.kernel, &sim.devices.hosts, frames::site(), |it, _| {
+            it.keeps_down(host)
+        });
     } else {
         sim.scheduler.note(Kind::Note, frames::site(), 0, format!("restarts {name}"));
         sim.scheduler.narrate_act(Act::Crash, host, frames::site(), || format!("{name} crashes"));
@@ -116,7 +118,7 @@ fn add_node(sim: &mut Sim, name: &str) -> bool {
     if is_new {
         sim.files.make_room_for_node();
         sim.scheduler.facts.learn_item(Fact::HasNodes, name);
-        sim.devices.outages.apply(sim.scheduler, &sim.devices.hosts);
+        sim.devices.outages.apply(sim.scheduler, &mut sim.devices.kernel, &sim.devices.hosts);
     }
     is_new
 }

@@ -84,7 +84,7 @@ extern "C" fn delay_sim_begin_request(head: Slice, index: &mut usize, is_held: &
         sim.end_after_later_reads();
         sim.devices
             .race
-            .begin_exchange(sim.scheduler, None, head.as_bytes())
+            .begin_exchange(sim.scheduler, &sim.devices.kernel, None, head.as_bytes())
             .map(|begun| (*index, *is_held) = begun)
             .is_some()
     })
@@ -93,7 +93,7 @@ extern "C" fn delay_sim_begin_request(head: Slice, index: &mut usize, is_held: &
 /// The layer has the whole of a request that is held. Returns the number of callers if the race begins now, and else 0.
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_hold_request() -> usize {
-    in_simulation(|sim| sim.devices.race.hold_request(sim.scheduler))
+    in_simulation(|sim| sim.devices.race.hold_request(sim.scheduler, &mut sim.devices.kernel))
 }
 
 /// Whether the layer is to read a short request before its handler does, because the body may name the operation.
@@ -128,7 +128,7 @@ unsafe extern "C" fn delay_sim_held_response(buffer: *mut u8, capacity: usize) -
         let response = sim.devices.race.held_response(sim.scheduler);
         if (1..=capacity).contains(&response.len()) {
             ptr::copy_nonoverlapping(response.as_ptr(), buffer, response.len());
-            sim.devices.race.answer_held_request(sim.scheduler);
+            sim.devices.race.answer_held_request(sim.scheduler, &mut sim.devices.kernel);
         }
         response.len()
     })

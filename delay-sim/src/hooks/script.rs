@@ -12,7 +12,7 @@ use crate::{
 
 /// Follows the `text` of a `Control::Script`. Returns `None` if the text is not understood.
 pub(super) fn follow_script(sim: &mut Sim, text: &str) -> Option<()> {
-    let (Devices { hosts, outages, .. }, mut words) = (&mut *sim.devices, text.split('\0'));
+    let (Devices { hosts, outages, kernel, .. }, mut words) = (&mut *sim.devices, text.split('\0'));
     let (script, site) = (words.next()?.parse().ok()?, frames::site());
     let host = hosts.named(words.next()?)?;
     let other = words.next().map_or(Some(host), |name| hosts.named(name))?;
@@ -20,14 +20,14 @@ pub(super) fn follow_script(sim: &mut Sim, text: &str) -> Option<()> {
     let concerned = match script {
         Script::Crash if outages.is_down(host) => vec![Outage::Down(host)],
         Script::Crash => {
-            outages.begin(sim.scheduler, hosts, Outage::Down(host), Source::Script, site);
+            outages.begin(sim.scheduler, kernel, hosts, Outage::Down(host), Source::Script, site);
             Node { sim, host }.restart();
             Faults::of(sim).stop_with_host();
             return Some(());
         }
         Script::SetLatency => {
             let latency = words.next()?.parse::<u128>().ok()?.min(NEVER.into()) as u64;
-            sim.scheduler.kernel.links.latencies.extend([(there, latency), (back, latency)]);
+            kernel.as_it_is(sim.scheduler).links.latencies.extend([(there, latency), (back, latency)]);
             return Some(());
         }
         Script::Isolate | Script::Rejoin => vec![Outage::Isolation(host)],
@@ -37,10 +37,11 @@ pub(super) fn follow_script(sim: &mut Sim, text: &str) -> Option<()> {
         Script::Pause | Script::Resume => vec![Outage::Pause(host)],
     };
     if matches!(script, Script::Rejoin | Script::Heal | Script::Release | Script::Resume) {
-        outages.end(sim.scheduler, hosts, site, |it, source| source == Source::Script && concerned.contains(it));
+        outages
+            .end(sim.scheduler, kernel, hosts, site, |it, source| source == Source::Script && concerned.contains(it));
     } else {
         for outage in concerned {
-            outages.begin(sim.scheduler, hosts, outage, Source::Script, site);
+            outages.begin(sim.scheduler, kernel, hosts, outage, Source::Script, site);
         }
     }
     sim.deliver();

@@ -58,8 +58,8 @@ mod tests {
         let read = |kernel: &mut Kernel| Counter { kernel, index: 0 }.read();
         let write = |kernel: &mut Kernel, amount| Counter { kernel, index: 0 }.write(amount);
         let counter = Counter::create(&mut kernel, 0);
-        kernel.open(4, counter);
-        kernel.open_epoll(3);
+        kernel.open(4, super::super::FdKind::Simulated(counter), 0);
+        kernel.add_epoll();
         kernel.set_interest(0, 4, Some((IN | libc::EPOLLET as u32, 7)));
         assert_eq!((kernel.take_events(0, 8), read(&mut kernel)), (vec![], Err(libc::EAGAIN)));
         for amount in [1, COUNT_MAX - 1] {

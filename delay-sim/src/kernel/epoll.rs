@@ -24,6 +24,16 @@ struct Interest {
 }
 
 impl Epoll {
+    /// The real descriptors that this epoll watches, each with its events and its data.
+    pub(crate) fn real_interests(&self) -> impl Iterator<Item = (i32, u32, u64)> {
+        let real = self.interests.iter().filter(|(_, interest)| interest.object.is_none());
+        real.map(|(fd, interest)| (*fd, interest.events, interest.data))
+    }
+
+    pub(crate) fn watches(&self, fd: i32) -> bool {
+        self.interests.contains_key(&fd)
+    }
+
     fn wake(&mut self, fd: i32, events: u32) {
         if let Some(interest) = self.interests.get_mut(&fd).filter(|it| it.events & events != 0 && !it.is_woken) {
             interest.is_woken = true;
@@ -39,19 +49,14 @@ impl Epoll {
 }
 
 impl Kernel {
-    /// Returns `fd`, which stands for a new epoll unless it is an error.
-    pub(crate) fn open_epoll(&mut self, fd: i32) -> i32 {
+    pub(crate) fn add_epoll(&mut self) -> Object {
         self.epolls.push(Epoll::default());
-        self.open(fd, Object::Epoll(self.epolls.len() - 1))
+        Object::Epoll(self.epolls.len() - 1)
     }
 
     pub(super) fn close_epoll(&mut self, epoll: usize) {
         self.epolls[epoll] = Epoll::default();
         self.watchers.retain(|(_, watcher, _)| *watcher != epoll);
-    }
-
-    pub(crate) fn is_watched(&self, epoll: usize, fd: i32) -> bool {
-        self.epolls[epoll].interests.contains_key(&fd)
     }
 
     /// Adds or changes an interest in events, with the data to report; or removes it.

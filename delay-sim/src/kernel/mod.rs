@@ -1,13 +1,14 @@
 //! The part of Linux that has timers of its own or reaches other machines: TCP, UDP, timerfd, and epoll over these.
 //! In an incident, it also has the eventfds that wake runtimes.
 //!
-//! Each object has a real descriptor of its kind, which keeps its flags and options and is never bound or armed. Everything
+//! The table in `descriptors.rs` says which number stands for which object. Everything
 //! arrives within the call that sends it, as on loopback, unless a fault or latency holds it back. Errors are values of `errno`.
 //! The test `kernel` of `cargo-delay/tests/unchanged` compares random sequences of calls with the real kernel.
 
 #![expect(clippy::cast_sign_loss, reason = "libc's flags are signed")]
 
 mod counter;
+pub(crate) mod descriptors;
 mod epoll;
 mod links;
 mod ports;
@@ -17,6 +18,7 @@ mod timer;
 mod udp;
 
 pub(crate) use counter::Counter;
+use descriptors::{Descriptors, FdKind};
 use epoll::Epoll;
 use links::Links;
 pub(crate) use links::{Barrier, Link};
@@ -73,8 +75,6 @@ pub(crate) struct Socket {
     pub(crate) error: i32,
     /// Those that the program has set, by level and name.
     pub(crate) options: BTreeMap<(i32, i32), Vec<u8>>,
-    /// The socket was created with `SOCK_NONBLOCK`, and the program has not changed its flags since.
-    pub(crate) never_blocks: bool,
     is_read_shut: bool,
     is_write_shut: bool,
     /// The test has bound this socket and handed it to a node. The test may still have a copy, so a crash leaves the socket open.
@@ -86,23 +86,9 @@ pub(crate) struct Socket {
 
 impl Socket {
     pub(crate) fn new(host: usize, any: IpAddr, is_stream: bool) -> Self {
-        let (peer, error, options, never_blocks, is_read_shut, is_write_shut, is_inherited, datagrams) =
-            Default::default();
+        let (peer, error, options, is_read_shut, is_write_shut, is_inherited, datagrams) = Default::default();
         let (is_v6, local, stream) = (any.is_ipv6(), (any, 0).into(), is_stream.then(Stream::default));
-        Self {
-            host,
-            is_v6,
-            local,
-            peer,
-            error,
-            options,
-            never_blocks,
-            is_read_shut,
-            is_write_shut,
-            is_inherited,
-            stream,
-            datagrams,
-        }
+        Self { host, is_v6, local, peer, error, options, is_read_shut, is_write_shut, is_inherited, stream, datagrams }
     }
 
     pub(crate) fn is_stream(&self) -> bool {
@@ -132,15 +118,12 @@ impl Socket {
 
 #[derive(Default)]
 pub(crate) struct Kernel {
-    /// By descriptor.
-    descriptors: Vec<Option<Object>>,
-    /// How many descriptors each object has.
-    references: BTreeMap<Object, u32>,
+    pub(crate) descriptors: Descriptors,
     pub(crate) sockets: Vec<Socket>,
     timers: Vec<Timer>,
     /// The values of the eventfds.
     counters: Vec<u64>,
-    epolls: Vec<Epoll>,
+    pub(crate) epolls: Vec<Epoll>,
     /// Objects, the epolls that watch them, and under which descriptors.
     watchers: BTreeSet<(Object, usize, i32)>,
     /// The bound sockets by host, whether it is TCP, and port. If the hosts share their ports, the host is always 0.
@@ -155,14 +138,14 @@ pub(crate) struct Kernel {
     pub(crate) seekers: Vec<usize>,
     pub(crate) links: Links,
     /// Only a narrated execution has one.
-    pub(crate) timeline: Option<timeline::Timeline>,
+    pub(crate) timeline: Option<Box<timeline::Timeline>>,
     agenda: BTreeSet<(u64, Due)>,
     now: u64,
 }
 
 impl Kernel {
     pub(crate) fn object(&self, fd: i32) -> Option<Object> {
-        *self.descriptors.get(fd as usize)?
+        if let FdKind::Simulated(object) = self.descriptors.kind(fd) { Some(object) } else { None }
     }
 
     pub(crate) fn socket(&self, fd: i32) -> Option<usize> {
@@ -174,31 +157,41 @@ impl Kernel {
         self.sockets.len() - 1
     }
 
-    /// Returns `fd`, which stands for `object` unless it is an error.
-    pub(crate) fn open(&mut self, fd: i32, object: Object) -> i32 {
+    /// Returns `fd`, which has a new description of this `kind` unless it is an error. `flags` are those of `open`.
+    pub(crate) fn open(&mut self, fd: i32, kind: FdKind, flags: i32) -> i32 {
         if fd >= 0 {
-            *self.references.entry(object).or_default() += 1;
             self.close(fd);
-            self.descriptors.resize(self.descriptors.len().max(fd as usize + 1), None);
-            self.descriptors[fd as usize] = Some(object);
+            self.descriptors.add(fd, kind, flags);
         }
         fd
     }
 
+    /// Returns `copy`, which shares the description of `fd` unless it is an error.
+    pub(crate) fn copy(&mut self, fd: i32, copy: i32, closes_on_exec: bool) -> i32 {
+        if copy >= 0 && copy != fd {
+            self.close(copy);
+            self.descriptors.add_copy(fd, copy, closes_on_exec);
+        }
+        copy
+    }
+
     pub(crate) fn close(&mut self, fd: i32) {
-        let Some(object) = self.descriptors.get_mut(fd as usize).and_then(Option::take) else {
-            return self.unwatch_real(fd);
-        };
-        let references = self.references.entry(object).or_default();
-        *references -= 1;
-        if *references == 0 {
-            self.unwatch(object);
-            match object {
-                Object::Socket(socket) => self.release(socket),
-                Object::Timer(timer) => self.set_timer(timer, None, 0),
-                Object::Counter(_) => {}
-                Object::Epoll(epoll) => self.close_epoll(epoll),
-            }
+        if self.object(fd).is_none() {
+            self.unwatch_real(fd);
+        }
+        let kind = self.descriptors.remove(fd);
+        self.destroy(kind);
+    }
+
+    /// Ends the object of a description of this `kind`, which has no descriptor any more.
+    fn destroy(&mut self, kind: Option<FdKind>) {
+        let Some(FdKind::Simulated(object)) = kind else { return };
+        self.unwatch(object);
+        match object {
+            Object::Socket(socket) => self.release(socket),
+            Object::Timer(timer) => self.set_timer(timer, None, 0),
+            Object::Counter(_) => {}
+            Object::Epoll(epoll) => self.close_epoll(epoll),
         }
     }
 
@@ -214,14 +207,12 @@ impl Kernel {
     /// The process of `host` is killed.
     pub(crate) fn kill(&mut self, host: usize) {
         let is_owned = |socket: &Socket| socket.host == host && !socket.is_inherited;
-        let is_its = |object: &Object| matches!(object, Object::Socket(socket) if is_owned(&self.sockets[*socket]));
-        for fd in (0..)
-            .zip(&self.descriptors)
-            .filter(|(_, it)| it.as_ref().is_some_and(is_its))
-            .map(|it| it.0)
-            .collect::<Vec<_>>()
+        let fds = self.descriptors.iter().map(|(fd, _)| fd);
+        for fd in
+            fds.filter(|fd| self.socket(*fd).is_some_and(|socket| is_owned(&self.sockets[socket]))).collect::<Vec<_>>()
         {
-            self.close(fd);
+            let kind = self.descriptors.kill(fd, libc::S_IFSOCK);
+            self.destroy(kind);
         }
     }
 

@@ -162,7 +162,8 @@ impl Kernel {
 
     /// Whether the program has bound a free port and closed it again, which is how tests find a port for another process.
     pub(crate) fn has_released_a_free_port(&self) -> bool {
-        self.seekers.iter().any(|socket| self.references.get(&super::Object::Socket(*socket)) == Some(&0))
+        let is_open = |socket| self.descriptors.iter().any(|(fd, _)| self.socket(fd) == Some(socket));
+        !self.seekers.iter().copied().all(is_open)
     }
 
     /// Whether `host` listens or has a socket on a port of its own choice, as servers do and clients do not.

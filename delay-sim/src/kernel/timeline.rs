@@ -1,4 +1,4 @@
-//! Records the timeline of a narrated execution. The kernel owns it, because only the kernel sees what becomes of a message.
+//! Records the timeline of a narrated execution. The kernel borrows it during each change, because only the kernel sees what becomes of a message.
 //!
 //! The timeline is separate from the log of steps, which lacks the end of a long execution.
 

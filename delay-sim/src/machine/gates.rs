@@ -3,6 +3,7 @@
 //! During a search, all simulated threads are coroutines on one kernel thread, so a turn needs no system call. Each coroutine
 //! needs what glibc sets up for a thread: a stack, thread-local storage and an id. It takes those over from a *donor*, a real
 //! thread that suspends itself and sleeps for good. The server starts a pool of donors once, which every execution inherits.
+//! Once the pool is used up, a new thread takes over the donor of a finished one (`leases.rs`).
 //!
 //! Under a debugger, and where contexts are not supported, simulated threads are real threads that wait on a futex.
 //!
@@ -14,7 +15,7 @@
 //!
 //! # Conditions
 //! - A donor is asleep before its context is used. [`Donor::start`] waits for that.
-//! - A donor serves one thread of an execution, and a turn goes only to a suspended thread. [`Gate::hand_over`] checks the latter.
+//! - A donor serves one thread at a time, and a turn goes only to a suspended thread. [`Gate::hand_over`] checks the latter.
 //! - A thread that waits in the real kernel stops all coroutines. `server/watch.rs` detects that, and ends the execution.
 //! - Assumed: the program does not rely on what the kernel keeps for each thread. All coroutines share one signal mask, one
 //!   alternate signal stack, one name and one list of robust futexes, and their `rseq` areas are not kept up to date.
@@ -23,6 +24,7 @@
 use super::{
     context::{self, Context},
     frames,
+    leases::{self, Lease},
 };
 use crate::wire::NODES_ENV;
 use libc::{c_void, pthread_attr_t, pthread_t};
@@ -69,9 +71,10 @@ pub(crate) struct Gate {
     is_open: Futex,
     body: Cell<Option<Body>>,
     stack_bytes: usize,
+    lease: Cell<Option<Lease>>,
 }
 
-// SAFETY: the body is set before the thread starts, and only that thread takes it.
+// SAFETY: the body is set before the thread starts, and only that thread takes it. Only the thread that has the turn uses the lease.
 unsafe impl Sync for Gate {}
 
 #[derive(Default)]
@@ -115,6 +118,14 @@ impl Gate {
             self.is_open.wait_and_clear();
         }
     }
+
+    /// Offers the donor of this gate's thread to later threads. Returns the memory of its stack and its thread-locals, if it has a donor.
+    ///
+    /// # Safety
+    /// As for [`Lease::give_back`].
+    pub(crate) unsafe fn return_donor(&self) -> Option<Range<usize>> {
+        Some(self.lease.take()?.give_back())
+    }
 }
 
 pub(crate) fn are_coroutines() -> bool {
@@ -150,6 +161,16 @@ impl Donor {
         }
         donor.is_asleep.wait_and_clear();
         Ok(Self { thread, ..donor })
+    }
+
+    fn free_stack(&self) -> Range<usize> {
+        self.stack_start.load(Ordering::Relaxed)..self.context.stack_pointer()
+    }
+
+    /// # Safety
+    /// The donor has not served a thread yet.
+    unsafe fn lease(&self, stack_bytes: usize) -> Lease {
+        Lease::new(self.thread, self.free_stack(), stack_bytes)
     }
 }
 
@@ -202,8 +223,9 @@ pub(crate) fn with_stack_size<T>(bytes: usize, start: impl FnOnce(*const pthread
 pub(crate) unsafe fn start_pool() -> Vec<Range<usize>> {
     let start = |_| with_stack_size(POOL_STACK_BYTES, |attributes| Donor::start(attributes)).ok();
     let threads = if std::env::var_os(NODES_ENV).is_some() { POOL_THREADS_FOR_NODES } else { POOL_THREADS };
+    leases::remember_libraries();
     let pool = POOL.get_or_init(|| (0..threads).map_while(start).collect());
-    pool.iter().map(|donor| donor.stack_start.load(Ordering::Relaxed)..donor.context.stack_pointer()).collect()
+    pool.iter().map(Donor::free_stack).collect()
 }
 
 /// The size of the stack that `attributes` ask for, unless they name the memory for it.
@@ -233,16 +255,21 @@ pub(crate) unsafe fn spawn(attributes: *const pthread_attr_t, body: Body) -> Res
         let error = libc::pthread_create(&raw mut thread, attributes, run_real_thread, ptr::from_mut(gate).cast());
         return if error == 0 { Ok((thread, gate)) } else { Err(error) };
     };
-    let bytes = stack_size(attributes).filter(|bytes| *bytes <= POOL_STACK_BYTES);
-    let donor = match bytes.and_then(|bytes| Some((pool.get(POOL_USED.fetch_add(1, Ordering::Relaxed))?, bytes))) {
-        Some((donor, bytes)) => {
-            gate.stack_bytes = bytes;
-            donor
-        }
-        None => &Donor::start(attributes)?,
+    let Some(bytes) = stack_size(attributes) else {
+        // The program owns this stack.
+        let donor = Donor::start(attributes)?;
+        gate.context = Context::at(donor.context.stack_pointer());
+        return Ok((donor.thread, gate));
     };
-    gate.context = Context::at(donor.context.stack_pointer());
-    Ok((donor.thread, gate))
+    let pooled = (bytes <= POOL_STACK_BYTES).then(|| pool.get(POOL_USED.fetch_add(1, Ordering::Relaxed))).flatten();
+    let lease = match pooled.map(|donor| donor.lease(POOL_STACK_BYTES)).or_else(|| Lease::renew(bytes)) {
+        Some(lease) => lease,
+        None => Donor::start(attributes)?.lease(bytes),
+    };
+    let thread = lease.thread;
+    (gate.stack_bytes, gate.context) = (bytes, Context::at(lease.stack_pointer));
+    gate.lease.set(Some(lease));
+    Ok((thread, gate))
 }
 
 /// The id of the calling thread. Coroutines have those of their donors, so that programs can tell them apart.

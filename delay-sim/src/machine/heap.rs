@@ -3,9 +3,11 @@
 
 use std::{
     alloc::{GlobalAlloc, Layout},
+    cell::UnsafeCell,
+    hint,
     ops::Range,
     ptr,
-    sync::{Mutex, PoisonError},
+    sync::atomic::{AtomicBool, Ordering},
 };
 
 /// Only reserved: a page counts once it is touched.
@@ -16,9 +18,32 @@ const SERVER_BYTES: usize = 1 << 30;
 const HUGE_PAGE_BYTES: usize = 2 << 20;
 
 #[global_allocator]
-static HEAP: Heap = Heap(Mutex::new(Blocks { start: 0, next: 0, end: 0, free: [0; 64] }));
+static HEAP: Heap = Heap {
+    is_locked: AtomicBool::new(false),
+    blocks: UnsafeCell::new(Blocks { start: 0, next: 0, end: 0, free: [0; 64] }),
+};
 
-struct Heap(Mutex<Blocks>);
+/// Only the thread that has the turn allocates, apart from rare helper threads of glibc. So a spin lock does, at half the cost of a mutex.
+struct Heap {
+    is_locked: AtomicBool,
+    blocks: UnsafeCell<Blocks>,
+}
+
+// SAFETY: the blocks are used only under the lock.
+unsafe impl Sync for Heap {}
+
+impl Heap {
+    #[inline]
+    fn with_blocks<T>(&self, work: impl FnOnce(&mut Blocks) -> T) -> T {
+        while self.is_locked.swap(true, Ordering::Acquire) {
+            hint::spin_loop();
+        }
+        // SAFETY: this thread holds the lock.
+        let result = work(unsafe { &mut *self.blocks.get() });
+        self.is_locked.store(false, Ordering::Release);
+        result
+    }
+}
 
 /// A block has a power of two as its size and its alignment.
 struct Blocks {
@@ -32,17 +57,16 @@ struct Blocks {
 
 /// The addresses of all blocks.
 pub(super) fn region() -> Range<usize> {
-    let end = HEAP.0.lock().unwrap_or_else(PoisonError::into_inner).end;
+    let end = HEAP.with_blocks(|blocks| blocks.end);
     end - REGION_BYTES..end
 }
 
 /// Gives an execution an empty heap. That begins with one huge page, where the kernel grants it, which most executions do not exceed.
 pub(crate) fn begin_execution() {
     let start = (region().start + SERVER_BYTES).next_multiple_of(HUGE_PAGE_BYTES);
-    let used = HEAP.0.lock().unwrap_or_else(PoisonError::into_inner).next;
+    let used = HEAP.with_blocks(|blocks| blocks.next);
     assert!(used <= start, "an execution would overwrite the memory of the server");
-    let mut blocks = HEAP.0.lock().unwrap_or_else(PoisonError::into_inner);
-    (blocks.start, blocks.next, blocks.free) = (start, start, [0; 64]);
+    HEAP.with_blocks(|blocks| (blocks.start, blocks.next, blocks.free) = (start, start, [0; 64]));
     // SAFETY: the advice changes no contents.
     unsafe { libc::madvise(start as *mut _, HUGE_PAGE_BYTES, libc::MADV_HUGEPAGE) };
 }
@@ -56,36 +80,40 @@ unsafe impl GlobalAlloc for Heap {
     /// # Safety
     /// As for [`GlobalAlloc::alloc`].
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        let (mut blocks, power) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), power(layout));
-        let free = blocks.free[power] as *mut usize;
-        if !free.is_null() {
-            blocks.free[power] = *free;
-            return free.cast();
-        }
-        if blocks.end == 0 {
-            let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
-            let region = libc::mmap(ptr::null_mut(), REGION_BYTES, libc::PROT_READ | libc::PROT_WRITE, flags, -1, 0);
-            if region != libc::MAP_FAILED {
-                (blocks.next, blocks.end) = (region as usize, region as usize + REGION_BYTES);
+        let power = power(layout);
+        self.with_blocks(|blocks| {
+            let free = blocks.free[power] as *mut usize;
+            if !free.is_null() {
+                blocks.free[power] = *free;
+                return free.cast();
             }
-        }
-        let start = blocks.next.next_multiple_of(1 << power);
-        if start.saturating_add(1 << power) > blocks.end {
-            return ptr::null_mut();
-        }
-        blocks.next = start + (1 << power);
-        start as *mut u8
+            if blocks.end == 0 {
+                let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
+                let region =
+                    libc::mmap(ptr::null_mut(), REGION_BYTES, libc::PROT_READ | libc::PROT_WRITE, flags, -1, 0);
+                if region != libc::MAP_FAILED {
+                    (blocks.next, blocks.end) = (region as usize, region as usize + REGION_BYTES);
+                }
+            }
+            let start = blocks.next.next_multiple_of(1 << power);
+            if start.saturating_add(1 << power) > blocks.end {
+                return ptr::null_mut();
+            }
+            blocks.next = start + (1 << power);
+            start as *mut u8
+        })
     }
 
     /// # Safety
     /// `block` has come from this heap with this `layout`, and is not used again.
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        let mut blocks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if block.addr() < blocks.start {
-            return;
-        }
-        let free = &mut blocks.free[power(layout)];
-        block.cast::<usize>().write_unaligned(*free);
-        *free = block as usize;
+        self.with_blocks(|blocks| {
+            if block.addr() < blocks.start {
+                return;
+            }
+            let free = &mut blocks.free[power(layout)];
+            block.cast::<usize>().write_unaligned(*free);
+            *free = block as usize;
+        });
     }
 }

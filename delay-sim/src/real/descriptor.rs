@@ -1,7 +1,10 @@
-//! Asks the real kernel about a descriptor, and the simulated kernel where that has the answer.
+//! Answers questions about a descriptor from the table of the simulated kernel, or else by asking the real kernel.
 
 use crate::{
-    kernel::{ERR, HUP, Kernel, Object},
+    kernel::{
+        ERR, HUP, Kernel, Object,
+        descriptors::{FdKind, Inode},
+    },
     machine::{errno::checked, real_time::nanoseconds},
 };
 use libc::pollfd;
@@ -17,14 +20,42 @@ pub(crate) fn status(fd: i32) -> libc::stat {
     }
 }
 
-/// Whether `fd` stands for an open file. One with `O_PATH` only names a file, and cannot be synced.
-pub(crate) fn is_open(fd: i32) -> bool {
-    // An error has all bits set.
-    flags(fd) & libc::O_PATH == 0
+/// The `S_IFMT` bits of the descriptor's mode, and its inode if it is a file or a directory.
+pub(crate) fn identity(kernel: &Kernel, fd: i32) -> (libc::mode_t, Inode) {
+    match kernel.descriptors.kind(fd) {
+        FdKind::File(inode) => (libc::S_IFREG, inode),
+        FdKind::Directory(inode) => (libc::S_IFDIR, inode),
+        FdKind::Simulated(Object::Socket(_)) | FdKind::PairedSocket => (libc::S_IFSOCK, (0, 0)),
+        FdKind::Simulated(_) => (0, (0, 0)),
+        FdKind::Dead(file_type) => (file_type, (0, 0)),
+        FdKind::Unknown => {
+            let status = status(fd);
+            (status.st_mode & libc::S_IFMT, (status.st_dev, status.st_ino))
+        }
+    }
 }
 
-pub(super) fn has_real_events(object: Option<Object>) -> bool {
-    matches!(object, None | Some(Object::Epoll(_)))
+pub(crate) fn file_type(kernel: &Kernel, fd: i32) -> libc::mode_t {
+    identity(kernel, fd).0
+}
+
+/// The inode of `fd`, if that is a regular file.
+pub(crate) fn regular_file(kernel: &Kernel, fd: i32) -> Option<Inode> {
+    Some(identity(kernel, fd)).filter(|(file_type, _)| *file_type == libc::S_IFREG).map(|(_, inode)| inode)
+}
+
+/// Whether `fd` stands for an open file. One with `O_PATH` only names a file, and cannot be synced.
+pub(crate) fn is_open(kernel: &Kernel, fd: i32) -> bool {
+    // An error has all bits set.
+    flags(kernel, fd) & libc::O_PATH == 0
+}
+
+/// Whether the real kernel can have events for `fd`.
+pub(crate) fn has_real_events(kernel: &Kernel, fd: i32) -> bool {
+    match kernel.object(fd) {
+        Some(Object::Epoll(_)) => !kernel.descriptors.is_placeholder(fd),
+        object => object.is_none(),
+    }
 }
 
 /// As [`events_of`], without asking the real kernel.
@@ -36,7 +67,7 @@ pub(super) fn simulated_events_of(kernel: &Kernel, fd: i32, events: i16) -> i16 
 pub(crate) fn events_of(kernel: &Kernel, fd: i32, events: i16) -> i16 {
     let mut asked = pollfd { fd, events, revents: 0 };
     let simulated = simulated_events_of(kernel, fd, events);
-    if simulated == 0 && has_real_events(kernel.object(fd)) {
+    if simulated == 0 && has_real_events(kernel, fd) {
         // SAFETY: it gets one entry.
         unsafe { libc::poll(&raw mut asked, 1, 0) };
     }
@@ -47,13 +78,13 @@ pub(crate) fn is_ready(kernel: &Kernel, fd: i32, events: i16) -> bool {
     events_of(kernel, fd, events) != 0
 }
 
-pub(crate) fn is_blocking(fd: i32, flags: i32) -> bool {
-    flags & libc::MSG_DONTWAIT == 0 && self::flags(fd) & libc::O_NONBLOCK == 0
+pub(crate) fn is_blocking(kernel: &Kernel, fd: i32, flags: i32) -> bool {
+    flags & libc::MSG_DONTWAIT == 0 && self::flags(kernel, fd) & libc::O_NONBLOCK == 0
 }
 
 /// Makes a `call` of the real kernel as if `fd` did not block. No other thread runs meanwhile.
 pub(crate) fn at_once(fd: i32, call: impl FnOnce() -> isize) -> Result<usize, i32> {
-    let flags = flags(fd);
+    let flags = real_flags(fd);
     if flags & libc::O_NONBLOCK != 0 {
         return checked(call());
     }
@@ -64,7 +95,11 @@ pub(crate) fn at_once(fd: i32, call: impl FnOnce() -> isize) -> Result<usize, i3
 }
 
 /// How long a socket waits for `events`, if it has a limit.
-pub(crate) fn timeout(fd: i32, events: i16) -> Option<u64> {
+pub(crate) fn timeout(kernel: &Kernel, fd: i32, events: i16) -> Option<u64> {
+    // Setting a timeout replaces a placeholder.
+    if kernel.descriptors.is_placeholder(fd) {
+        return None;
+    }
     // SAFETY: zeros are a valid time, and the call writes no more than that local holds.
     unsafe {
         let option = if events == libc::POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
@@ -75,7 +110,10 @@ pub(crate) fn timeout(fd: i32, events: i16) -> Option<u64> {
     }
 }
 
-pub(crate) fn is_stream(fd: i32) -> bool {
+pub(crate) fn is_stream(kernel: &Kernel, fd: i32) -> bool {
+    if let Some(socket) = kernel.socket(fd) {
+        return kernel.sockets[socket].is_stream();
+    }
     // SAFETY: the call writes no more than the local holds.
     unsafe {
         let mut kind = 0_i32;
@@ -85,7 +123,12 @@ pub(crate) fn is_stream(fd: i32) -> bool {
 }
 
 /// The status flags of `fd`, or -1 if it is not open.
-pub(crate) fn flags(fd: i32) -> i32 {
+pub(crate) fn flags(kernel: &Kernel, fd: i32) -> i32 {
+    let known = kernel.descriptors.description(fd).filter(|_| !kernel.descriptors.are_exposed);
+    known.map_or_else(|| real_flags(fd), |description| description.flags)
+}
+
+pub(crate) fn real_flags(fd: i32) -> i32 {
     // SAFETY: the call takes no pointer.
     unsafe { libc::fcntl(fd, libc::F_GETFL, 0_usize) }
 }
@@ -96,7 +139,12 @@ fn set_flags(fd: i32, flags: i32) {
 }
 
 /// The offset of the next read or write, or -1 if `fd` has none.
-pub(crate) fn position(fd: i32) -> i64 {
+pub(crate) fn position(kernel: &Kernel, fd: i32) -> i64 {
+    let known = kernel.descriptors.description(fd).filter(|it| matches!(it.kind, FdKind::File(_)));
+    known.and_then(|it| it.offset).map_or_else(|| real_position(fd), |offset| offset as i64)
+}
+
+pub(crate) fn real_position(fd: i32) -> i64 {
     // SAFETY: the call takes no pointer.
     unsafe { libc::lseek64(fd, 0, libc::SEEK_CUR) }
 }

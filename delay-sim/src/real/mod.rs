@@ -15,4 +15,5 @@ pub(crate) mod files;
 pub(crate) mod guard;
 pub(crate) mod output;
 pub(crate) mod outside;
+pub(crate) mod placeholders;
 mod quiet_epolls;

@@ -21,7 +21,7 @@ pub(crate) struct Output {
 impl Output {
     /// Printing is no step, so a trace survives an added `println!`.
     pub(crate) fn print(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, fd: i32, bytes: &[u8]) -> isize {
-        let offset = if scheduler.limits.is_narrated { descriptor::position(fd) } else { -1 };
+        let offset = if scheduler.limits.is_narrated { descriptor::real_position(fd) } else { -1 };
         let offset = usize::try_from(offset).ok();
         if bytes.windows(13).any(|words| words == b" panicked at ") {
             let site = Site { caller: frames::panicking(), ..Site::default() };

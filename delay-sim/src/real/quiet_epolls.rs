@@ -17,6 +17,8 @@ pub(crate) struct QuietEpolls {
     asked: Table<u32, i16>,
     /// The program has used a real descriptor that can have events.
     has_real_use: bool,
+    /// A placeholder of an epoll watches a real socket, which cannot become ready before the first such use.
+    pub(crate) has_unreal_watch: bool,
 }
 
 impl QuietEpolls {
@@ -43,9 +45,13 @@ impl QuietEpolls {
     }
 
     /// Whether the real kernel has no event for any of `fds`. This takes at most one system call.
-    pub(super) fn are_quiet<'a>(&mut self, scheduler: &Scheduler, fds: impl Iterator<Item = &'a (i32, i16)>) -> bool {
-        let unknown =
-            fds.filter(|(fd, events)| !self.contains(*fd, *events) && has_real_events(scheduler.kernel.object(*fd)));
+    pub(super) fn are_quiet<'a>(
+        &mut self,
+        scheduler: &Scheduler,
+        kernel: &Kernel,
+        fds: impl Iterator<Item = &'a (i32, i16)>,
+    ) -> bool {
+        let unknown = fds.filter(|(fd, events)| has_real_events(kernel, *fd) && !self.contains(*fd, *events));
         let mut asked: Vec<_> = unknown.map(|&(fd, events)| pollfd { fd, events, revents: 0 }).collect();
         if asked.is_empty() {
             return true;
@@ -53,7 +59,7 @@ impl QuietEpolls {
         // SAFETY: it gets as many entries as there are.
         let ready = unsafe { libc::poll(asked.as_mut_ptr(), asked.len() as libc::nfds_t, 0) };
         if ready >= 0 && scheduler.is_incident {
-            let quiet = asked.iter().filter(|it| it.revents == 0 && scheduler.kernel.object(it.fd).is_some());
+            let quiet = asked.iter().filter(|it| it.revents == 0 && kernel.object(it.fd).is_some());
             self.asked.extend(quiet.map(|it| (it.fd.cast_unsigned(), it.events)));
         }
         ready == 0

@@ -38,7 +38,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl 
         Offers::new(scheduler).offers()
     };
     let activities = nodes::tell_of_nodes(scheduler, &devices.hosts, &mut from_log);
-    let mut replies = devices.race.race_replies(scheduler);
+    let mut replies = devices.race.race_replies(scheduler, &devices.kernel);
     replies.extend(scheduler.delays.sweep.done.iter().copied().map(Reply::Swept));
     replies.extend(scheduler.history.taken.iter().cloned().map(Reply::Taken));
     replies.extend(scheduler.facts.iter().map(|(fact, text)| Reply::Fact(fact, text.to_owned())));

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// Renames the tasks of nodes in the `replies`. Returns the timeline if the execution has an incident, or nodes that use the network.
 pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &mut [Reply]) -> Vec<Activity> {
-    let Some(timeline) = scheduler.kernel.timeline.take() else { return Vec::new() };
+    let Some(timeline) = scheduler.timeline.take() else { return Vec::new() };
     rename_tasks(scheduler, hosts, replies);
     let talks = |it: &Activity| {
         matches!(it.act, Act::Send | Act::Failure) && (hosts.is_node(it.host) || hosts.is_node(it.peer))

@@ -1,7 +1,7 @@
 //! Decides which process runs: who is ready, who waits for what, and what the schedule does at each step.
 //!
 //! The scheduler knows no device. A device calls it to take a step, to let the schedule choose an outcome, or to block and wake
-//! processes. It owns the simulated kernel, because the kernel's timers are among the deadlines to which the clock jumps.
+//! processes. Of the simulated kernel it knows only the next deadline, to which the clock may have to jump.
 //!
 //! Invariant: a process is running, in the queue, in `blocked`, in `suspended`, or none of these because it is a task that waits for its waker.
 
@@ -30,7 +30,7 @@ use crate::{
         sweep::Sweep,
         table::Table,
     },
-    kernel::Kernel,
+    kernel::timeline::Timeline,
     scenario::CALLER,
     wire::{
         Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, NEVER, Rule, Schedule, Site, Switch, mix,
@@ -210,7 +210,10 @@ pub(crate) struct Scheduler {
     pub(crate) clock: Clock,
     /// The clock of each host, by its index. A host without an entry has an exact clock.
     pub(crate) node_clocks: Vec<NodeClock>,
-    pub(crate) kernel: Kernel,
+    /// When the kernel's next timer or packet is due (`devices/kernel.rs`).
+    pub(crate) kernel_due: Option<u64>,
+    /// Only a narrated execution has one.
+    pub(crate) timeline: Option<Box<Timeline>>,
     pub(crate) history: History,
     pub(crate) facts: Facts,
 }
@@ -218,9 +221,6 @@ pub(crate) struct Scheduler {
 impl Scheduler {
     pub(crate) fn new(schedule: Schedule, limits: Limits, functions: &'static Functions) -> Self {
         let (current, body, steps, cut_at, threads, kinds, blocked, clock, facts) = Default::default();
-        let mut kernel = Kernel::default();
-        kernel.timeline = (limits.is_narrated && schedule.settings.follows(Rule::Timeline)).then(Default::default);
-        kernel.has_old_rules = !schedule.settings.follows(Rule::Retransmission);
         Self {
             queue: Queue::new(schedule.settings.explorer),
             delays: Delays { sweep: Sweep::new(&schedule.sweep), ..Delays::default() },
@@ -235,6 +235,8 @@ impl Scheduler {
             paused_hosts: Vec::new(),
             suspended: Vec::new(),
             alarm: None,
+            kernel_due: None,
+            timeline: (limits.is_narrated && schedule.settings.follows(Rule::Timeline)).then(Box::default),
             node_clocks: Vec::new(),
             schedule,
             limits,
@@ -246,7 +248,6 @@ impl Scheduler {
             kinds,
             blocked,
             clock,
-            kernel,
             facts,
         }
     }
@@ -255,16 +256,9 @@ impl Scheduler {
         &mut self.processes[self.current]
     }
 
-    /// The kernel, brought up to the present.
-    pub(crate) fn kernel_now(&mut self) -> &mut Kernel {
-        self.timeline();
-        self.kernel.advance(self.clock.now());
-        &mut self.kernel
-    }
-
     /// Whether a timer or a retransmission of the kernel is due.
     pub(crate) fn has_kernel_news(&self) -> bool {
-        self.kernel.next_due().is_some_and(|due| due <= self.clock.now())
+        self.kernel_due.is_some_and(|due| due <= self.clock.now())
     }
 
     pub(crate) fn has(&self, switch: Switch) -> bool {
@@ -344,12 +338,7 @@ impl Scheduler {
 
     /// Makes up to `most` blocked processes ready, and returns how many.
     pub(crate) fn wake(&mut self, most: usize, mut is_over: impl FnMut(&Wait) -> bool) -> usize {
-        self.wake_by_kernel(most, |_, wait| is_over(wait))
-    }
-
-    /// The same for waits whose end the kernel knows.
-    pub(crate) fn wake_by_kernel(&mut self, most: usize, mut is_over: impl FnMut(&Kernel, &Wait) -> bool) -> usize {
-        let woken: Vec<_> = self.blocked.extract_if(.., |it| is_over(&self.kernel, &it.wait)).take(most).collect();
+        let woken: Vec<_> = self.blocked.extract_if(.., |it| is_over(&it.wait)).take(most).collect();
         for blocked in &woken {
             match blocked.wait {
                 Wait::Futex(_) | Wait::End(_) => self.make_ready(blocked.process),
@@ -379,7 +368,7 @@ impl Scheduler {
     }
 
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = u64> {
-        self.blocked.iter().filter_map(|blocked| blocked.deadline).chain(self.kernel.next_due()).chain(self.alarm)
+        self.blocked.iter().filter_map(|blocked| blocked.deadline).chain(self.kernel_due).chain(self.alarm)
     }
 
     /// The end of the last wait that is as good as equal to one that ends at `first`. A wait of another length keeps its place:

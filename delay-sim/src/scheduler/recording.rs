@@ -25,9 +25,9 @@ pub(super) fn narrate_exits(scheduler: &mut Scheduler, host: usize) {
 impl Scheduler {
     /// The timeline of a narrated execution, brought up to the present call.
     pub(crate) fn timeline(&mut self) -> Option<&mut Timeline> {
-        self.kernel.timeline.as_ref()?;
+        self.timeline.as_ref()?;
         let me = &self.processes[self.current];
-        let (site, timeline) = (self.user_site(me.site), self.kernel.timeline.as_mut()?);
+        let (site, timeline) = (self.user_site(me.site), self.timeline.as_mut()?);
         timeline.move_to(self.steps, self.clock.now(), site, me.origin.stack);
         Some(timeline)
     }

@@ -25,7 +25,8 @@ pub(super) static SERVER: OnceLock<Server> = OnceLock::new();
 /// The open descriptors, if forks of this process would go on as the process itself does.
 fn shareable(sim: &Sim) -> Option<SharedDescriptors> {
     let is_self_contained = !snapshot::is_spent() && !sim.outside.quiet_epolls.has_real_use();
-    (gates::are_coroutines() && is_self_contained).then(|| SharedDescriptors::read(sim.files))?
+    (gates::are_coroutines() && is_self_contained)
+        .then(|| SharedDescriptors::read(sim.files, &sim.devices.kernel.descriptors))?
 }
 
 /// The test calls `explore_from_here`. If the request asks to keep this start, returns once in each fork.

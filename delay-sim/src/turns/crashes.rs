@@ -7,7 +7,7 @@ use super::{Sim, incident::Faults};
 use crate::{
     devices::{disk::crash::Crash, fault_points::Before, incident::Call, outages::Outage},
     machine::frames,
-    real::files::crash::Cause,
+    real::files::{Files, close_all, crash::Cause, locks::release_all},
     scheduler::Wait,
     wire::{End, Kind, Rule, Site},
 };
@@ -22,7 +22,7 @@ pub(crate) struct Node<'a> {
 impl Node<'_> {
     fn release_locks(&mut self) {
         let locks = &mut self.sim.files.locks;
-        locks.release_all(self.host);
+        release_all(self.sim.devices.kernel.table(), self.host);
         for (mutex, _) in locks.mutexes.extract_if(.., |_, owner| *owner == self.host).collect::<Vec<_>>() {
             // SAFETY: a mutex that is locked has not been freed.
             let result = unsafe { libc::pthread_mutex_unlock(std::ptr::with_exposed_provenance_mut(mutex)) };
@@ -74,10 +74,12 @@ impl Node<'_> {
             self.sim.files.revert_whole_files(self.sim.scheduler, &crash)
         };
         self.sim.after_restoring(result);
-        self.sim.files.close_all(self.sim.scheduler, host);
+        close_all(self.sim.scheduler, &mut self.sim.devices.kernel, host);
         self.sim.devices.hosts.crash(self.sim.scheduler, host);
         let Sim { scheduler, devices, .. } = &mut *self.sim;
-        devices.outages.end(scheduler, &devices.hosts, Site::default(), |outage, _| *outage == Outage::Pause(host));
+        devices.outages.end(scheduler, &mut devices.kernel, &devices.hosts, Site::default(), |outage, _| {
+            *outage == Outage::Pause(host)
+        });
         self.sim.deliver();
     }
 
@@ -92,7 +94,7 @@ impl Node<'_> {
         self.check_obstacles();
         let state =
             self.sim.files.choose_state(self.sim.scheduler, &mut self.sim.devices.fault_points, crash, cause)?;
-        let locked = self.sim.files.files_with_process_locks(host);
+        let locked = Files::files_with_process_locks(&mut self.sim.devices.kernel, host);
         self.release_locks();
         self.sim.files.restore_after_power_cut(host, &state, locked)
     }

@@ -5,7 +5,10 @@ use crate::{
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
     machine::{errno::fail, frames},
-    real::files::{Operation, Wording, descriptor_path, narrate_file, narrate_file_change, narrate_sync},
+    real::{
+        descriptor::regular_file,
+        files::{Change, Operation, descriptor_path, narrate_file, narrate_file_change, narrate_sync},
+    },
     wire::{FILES, Fault, Kind, Site},
 };
 use std::{
@@ -67,17 +70,21 @@ impl Sim {
         }
     }
 
-    /// Makes a `call` that changes the length of the file at `path`, or these `bytes` of it.
+    /// Makes a `call` that changes the length of the file at `path`, or some bytes of it. `fd` is the open file, if the call has one.
     pub(crate) fn resize(
         &mut self,
-        path: &Path,
-        bytes: Range<u64>,
-        wording: Wording<'_>,
+        (path, fd): (&Path, Option<i32>),
+        change: (Range<u64>, Change<'_>),
         call: impl FnOnce() -> i32,
     ) -> i32 {
         self.before_file_change(|| path.to_owned());
         match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
-            Ok(()) => self.files.change_contents(self.scheduler, path, bytes, wording, call),
+            Ok(()) => {
+                let file = fd
+                    .filter(|_| self.files.records(self.scheduler))
+                    .and_then(|fd| regular_file(&self.devices.kernel, fd));
+                self.files.change_contents(self.scheduler, &self.devices.kernel, (path, file), change, call)
+            }
             Err(errno) => fail(errno),
         }
     }

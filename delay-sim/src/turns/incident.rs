@@ -38,7 +38,12 @@ impl<'a> Faults<'a> {
 
     /// The same for any call. This does not return if the running node crashes.
     pub(super) fn inject_at_crash_point(&mut self, call: Call, before: Before) -> Option<Injection> {
-        let due = self.sim.devices.injector.as_mut()?.before_call(self.sim.scheduler, &self.sim.devices.hosts, call);
+        let due = self.sim.devices.injector.as_mut()?.before_call(
+            self.sim.scheduler,
+            &mut self.sim.devices.kernel,
+            &self.sim.devices.hosts,
+            call,
+        );
         if due.is_empty() {
             return None;
         }
@@ -117,15 +122,15 @@ impl<'a> Faults<'a> {
 
     /// The test calls `end_faults`.
     pub(crate) fn end_all(&mut self) {
-        let (Sim { scheduler, devices: Devices { injector, hosts, outages, .. }, .. }, site) =
+        let (Sim { scheduler, devices: Devices { injector, hosts, outages, kernel, .. }, .. }, site) =
             (&mut *self.sim, frames::site());
         scheduler.narrate_act(Act::EndFaults, 0, site, String::new);
         scheduler.budgets.exhaust();
         if let Some(injector) = injector {
             injector.end_faults(scheduler);
         }
-        scheduler.kernel_now().end_faults();
-        outages.end(scheduler, hosts, site, |outage, _| !outage.is_permanent());
+        kernel.now(scheduler).end_faults();
+        outages.end(scheduler, kernel, hosts, site, |outage, _| !outage.is_permanent());
         self.sim.deliver();
     }
 
@@ -137,12 +142,12 @@ impl<'a> Faults<'a> {
 
     /// Begins the outage of `injection`. A fault without an outage strikes one call, and is returned to that call.
     fn inject(&mut self, injection: Injection, site: Site, before: Before) -> Option<Injection> {
-        let Devices { injector, hosts, outages, .. } = &mut *self.sim.devices;
+        let Devices { injector, hosts, outages, kernel, .. } = &mut *self.sim.devices;
         let Strike { injection, outage } = injector.as_mut()?.admit(self.sim.scheduler, hosts, outages, injection)?;
         let Some((outage, source)) = outage else { return Some(injection) };
-        outages.begin(self.sim.scheduler, hosts, outage.clone(), source, site);
+        outages.begin(self.sim.scheduler, kernel, hosts, outage.clone(), source, site);
         if let Outage::PoweredOff(host) = outage {
-            self.sim.scheduler.kernel_now().cut_power(host);
+            kernel.now(self.sim.scheduler).cut_power(host);
         }
         if let Outage::Down(host) | Outage::PoweredOff(host) = outage {
             self.sim.files.record_stores(self.sim.scheduler);
@@ -153,9 +158,9 @@ impl<'a> Faults<'a> {
 
     /// Ends the outages that have had their time.
     pub(super) fn end_outages(&mut self) {
-        let Devices { injector, hosts, outages, .. } = &mut *self.sim.devices;
-        if injector.as_mut().is_some_and(|injector| injector.end_outages(self.sim.scheduler, hosts, outages)) {
-            self.sim.outside.deliver_rechecking(self.sim.scheduler);
+        let Devices { injector, hosts, outages, kernel, .. } = &mut *self.sim.devices;
+        if injector.as_mut().is_some_and(|injector| injector.end_outages(self.sim.scheduler, kernel, hosts, outages)) {
+            self.sim.outside.deliver_rechecking(self.sim.scheduler, kernel);
         }
     }
 }

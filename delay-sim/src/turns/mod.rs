@@ -17,7 +17,7 @@ pub(crate) mod incident;
 pub(crate) mod memory;
 mod steps;
 mod waits;
-mod workers;
+pub(crate) mod workers;
 
 use crate::{
     access::Access,
@@ -176,7 +176,7 @@ impl Sim {
                 Faults::of(self).end_outages();
             }
             if self.scheduler.has_kernel_news() {
-                self.outside.deliver_simulated(self.scheduler);
+                self.outside.deliver_simulated(self.scheduler, &mut self.devices.kernel);
             }
             if self.devices.servers.is_time_to_serve(self.scheduler) && self.outside.serve(self.scheduler, self.devices)
             {
@@ -187,7 +187,7 @@ impl Sim {
             {
                 return process;
             }
-            if !self.outside.deliver_rechecking(self.scheduler)
+            if !self.outside.deliver_rechecking(self.scheduler, &mut self.devices.kernel)
                 && !Faults::of(self).inject_when_idle()
                 && !self.outside.await_outside(self.scheduler, self.devices)
                 && !self.scheduler.idle()
@@ -199,7 +199,7 @@ impl Sim {
 
     /// Wakes the processes whose descriptors are ready, or whose children have ended. Returns whether there were any.
     pub(crate) fn deliver(&mut self) -> bool {
-        self.outside.deliver(self.scheduler)
+        self.outside.deliver(self.scheduler, &mut self.devices.kernel)
     }
 
     /// Answers the request, because the program exits or dies.

@@ -39,10 +39,10 @@ impl Sim {
 
     /// The same for a call on `fd`, which may be simulated.
     pub(crate) fn delivered_on<T>(&mut self, fd: i32, result: T) -> T {
-        if self.scheduler.kernel.object(fd).is_none() {
+        if self.devices.kernel.object(fd).is_none() {
             return self.delivered(result);
         }
-        self.outside.deliver_simulated(self.scheduler);
+        self.outside.deliver_simulated(self.scheduler, &mut self.devices.kernel);
         result
     }
 
@@ -50,7 +50,11 @@ impl Sim {
     pub(crate) fn made_room<T>(&mut self, is_real: bool, result: T) -> T {
         self.touch(SOCKETS, Use::Write);
         self.scheduler.wake(usize::MAX, |wait| *wait == Wait::Release);
-        if is_real { self.delivered(result) } else { self.outside.delivered_rechecking(self.scheduler, result) }
+        if is_real {
+            self.delivered(result)
+        } else {
+            self.outside.delivered_rechecking(self.scheduler, &mut self.devices.kernel, result)
+        }
     }
 
     /// Passes on the result of a call that looks for input. A thread that finds none again and again is spinning, and gives way.

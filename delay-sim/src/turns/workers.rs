@@ -15,6 +15,7 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ffi::CString,
     ptr,
 };
 
@@ -27,11 +28,21 @@ struct Lender {
     gate: &'static Gate,
 }
 
+#[derive(Clone, Copy)]
+pub(crate) struct Pthread {
+    pub(crate) process: usize,
+    pub(crate) is_detached: bool,
+    /// The thread has run the destructors of its thread-locals. A thread that a crash has stopped never does.
+    pub(crate) has_finished: bool,
+}
+
 pub(crate) struct Threads {
     /// The threads of the processes that have one.
     pub(crate) gates: BTreeMap<usize, &'static Gate>,
-    /// The processes of the threads that the program has started and not joined.
-    pub(crate) pthreads: BTreeMap<libc::pthread_t, usize>,
+    /// The threads that the program has started. A thread leaves once it has ended, and is joined or detached.
+    pub(crate) pthreads: BTreeMap<libc::pthread_t, Pthread>,
+    /// From `pthread_setname_np`. The kernel has only one name for all coroutines.
+    pub(crate) names: BTreeMap<libc::pthread_t, CString>,
     /// The size of the stacks of each runtime, and under 0 of the one that is being built.
     pub(crate) stacks: BTreeMap<usize, usize>,
     /// By their runtimes, which share no thread-locals.
@@ -43,8 +54,8 @@ pub(crate) struct Threads {
 
 impl Threads {
     pub(super) fn new(first: &'static Gate) -> Self {
-        let (pthreads, stacks, idle_workers, lenders, running_onces) = Default::default();
-        Self { gates: [(0, first)].into(), pthreads, stacks, idle_workers, lenders, running_onces }
+        let (pthreads, names, stacks, idle_workers, lenders, running_onces) = Default::default();
+        Self { gates: [(0, first)].into(), pthreads, names, stacks, idle_workers, lenders, running_onces }
     }
 
     /// The thread that runs `process`. A task that begins a poll gets an idle worker of its runtime, or a new one.

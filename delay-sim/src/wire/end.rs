@@ -2,6 +2,9 @@
 
 use crate::text::named;
 
+/// How many threads a program may keep at once. Each takes a thread of the real kernel, until it has ended and is joined or detached.
+pub const THREADS_MAX: usize = 4_000;
+
 named! {
     /// Why an execution has ended. If it reports several ends, the one that comes last in this list counts.
     #[derive(Default)]
@@ -26,6 +29,8 @@ named! {
         /// A call would change a path of the workspace that has no private copy. The text is that path, from
         /// [`encode_path`](crate::places::encode_path).
         WantsCopy = "wants-copy",
+        /// The program keeps more than [`THREADS_MAX`] threads. The text is the [`Site`](super::Site) that starts one more.
+        TooManyThreads = "too-many-threads",
         OutOfMemory = "out-of-memory",
         /// The execution has reached its limit on real time.
         TimedOut = "timed-out",

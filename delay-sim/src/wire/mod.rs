@@ -20,7 +20,7 @@ mod timeline;
 
 pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE};
 pub use control::{Control, Script};
-pub use end::End;
+pub use end::{End, THREADS_MAX};
 pub use facts::{AllowedFault, Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
 pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};

@@ -1,6 +1,6 @@
 //! All that the simulator keeps so that the traces and pins of earlier releases still show their failures.
 //!
-//! A new search follows every [`Rule`]. A saved trace follows only the rules of its revision. Revisions 1, 3, 4 and 5 were released.
+//! A new search follows every [`Rule`]. A saved trace follows only the rules of its revision. Revisions 1, 3, 4, 5 and 6 were released.
 //!
 //! Replaying an old trace under the present rules would not do, for two reasons.
 //!
@@ -20,7 +20,7 @@ use std::{
 };
 
 /// The revision of the rules of a new search. A trace that names no revision has the first.
-pub const REVISION: u32 = 6;
+pub const REVISION: u32 = 7;
 
 /// Without [`Rule::RequestTime`], a request is held back for fewer requests and steps, by this factor.
 pub const SHORT_HOLD_DIVISOR: u32 = 10;
@@ -100,6 +100,11 @@ pub enum Rule {
     FreedMemory,
     /// `pthread_spin_lock` is a step, and waits like a mutex. In older traces it is passed on.
     SpinLocks,
+    /// A simulated object may have a placeholder for its descriptor. In older traces each has a real object, so the descriptors have
+    /// other numbers, and a crash closes them in another order.
+    Placeholders,
+    /// A finished thread's stack serves a later thread, and the number of threads has a limit. In older traces each thread has new addresses.
+    ThreadReuse,
 }
 
 impl Rule {
@@ -136,6 +141,7 @@ impl Rule {
             | Self::SimulatedWakers
             | Self::FreedMemory
             | Self::SpinLocks => 6,
+            Self::Placeholders | Self::ThreadReuse => 7,
         }
     }
 }

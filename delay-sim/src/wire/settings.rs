@@ -234,7 +234,7 @@ mod tests {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));
         }
-        assert!("tokio rr revision=7".parse::<Settings>().is_err());
+        assert!(format!("tokio rr revision={}", REVISION + 1).parse::<Settings>().is_err());
         assert!("tokio rr date=today".parse::<Settings>().is_err());
     }
 }

@@ -23,15 +23,25 @@ use std::{
 
 /// These replace the user's flags. They also overrule a release profile in the project's configuration, which must not reach other
 /// projects through the cache.
-const FLAGS: [&str; 6] =
-    [NO_LINTS, FRAME_POINTERS, "-Copt-level=3", "-Cpanic=abort", "-Cdebug-assertions=no", "-Coverflow-checks=no"];
+const FLAGS: [&str; 7] = [
+    NO_LINTS,
+    FRAME_POINTERS,
+    FAST_THREAD_LOCALS,
+    "-Copt-level=3",
+    "-Cpanic=abort",
+    "-Cdebug-assertions=no",
+    "-Coverflow-checks=no",
+];
+
+/// Every hook reads a thread-local. A library that is loaded with its program can do so without a call into the loader.
+const FAST_THREAD_LOCALS: &str = "-Ztls-model=initial-exec";
 
 const MANIFEST: &str = r#"
 package = { name = "delay-sim", version = "0.0.0", edition = "2024" }
 lib = { path = "sources/lib.rs", crate-type = ["cdylib"] }
 features = { default = ["simulator"], simulator = [] }
 dependencies.libc = "0.2.150"
-profile.release = { panic = "abort", codegen-units = 1 }
+profile.release = { panic = "abort", codegen-units = 1, lto = true }
 [workspace]
 "#;
 
@@ -117,7 +127,7 @@ impl Simulator<'_> {
         // Debian's rustc gives every library a soname. With this flag, tests load the simulator in the same way on all toolchains.
         let soname = format!("-Clink-arg=-Wl,-soname={LIBRARY}");
         let flags = [FLAGS.as_slice(), &[&soname]].concat().join(FLAG_SEPARATOR);
-        build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", flags);
+        build.args(["--release", "--target", target]).env("CARGO_ENCODED_RUSTFLAGS", flags).env("RUSTC_BOOTSTRAP", "1");
         let built = build.output().map_err(failed)?;
         if !built.status.success() {
             let messages = String::from_utf8_lossy(&built.stderr);

@@ -26,6 +26,8 @@ pub(super) struct Connection {
     output: PathBuf,
     /// The test's `TMPDIR`.
     temporary: TempDir,
+    /// Those with which that directory was created.
+    permissions: fs::Permissions,
     start: Option<Start>,
 }
 
@@ -47,11 +49,15 @@ impl Connection {
     /// Starts the test binary, which stops before its `main`. `scratch` is the temporary directory of the run.
     pub(super) fn open(command: &mut Command, scratch: &Path) -> io::Result<(Process, Self)> {
         let temporary = temporary_directory(scratch)?;
+        let permissions = temporary.path().metadata()?.permissions();
         let output = temporary.path().with_extension("output");
         command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
-        Ok((Process(child), Self { requests, replies: BufReader::new(replies), output, temporary, start: None }))
+        Ok((
+            Process(child),
+            Self { requests, replies: BufReader::new(replies), output, temporary, permissions, start: None },
+        ))
     }
 
     /// Runs a `schedule` from a kept start if the `limits` and the test allow that, and otherwise from `main`. Returns `None` if the
@@ -83,9 +89,12 @@ impl Connection {
         fs::File::create_new(&self.output)
     }
 
+    /// Empties the test's `TMPDIR`. What cannot be removed shows as a difference between executions.
     fn empty_directory(&self) -> io::Result<()> {
-        if !fs::read_dir(&self.temporary).is_ok_and(|mut entries| entries.next().is_none()) {
-            // What cannot be removed shows as a difference between executions.
+        // Removing a directory is the slowest call of a short execution, so `TMPDIR` itself stays unless the test has changed it.
+        let is_intact =
+            fs::symlink_metadata(&self.temporary).is_ok_and(|it| it.is_dir() && it.permissions() == self.permissions);
+        if !is_intact || remove_contents(self.temporary.path()).is_err() {
             let _ = fs::remove_dir_all(&self.temporary);
             fs::create_dir_all(&self.temporary)?;
         }
@@ -97,4 +106,11 @@ impl Connection {
         let _ = self.requests.write_all(request.as_bytes());
         Execution::read(&mut self.replies)
     }
+}
+
+fn remove_contents(directory: &Path) -> io::Result<()> {
+    fs::read_dir(directory)?.try_for_each(|entry| {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() { fs::remove_dir_all(entry.path()) } else { fs::remove_file(entry.path()) }
+    })
 }

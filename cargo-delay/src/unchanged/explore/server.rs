@@ -16,14 +16,16 @@ use crate::{
 use delay_binaries::constants::Constants;
 use delay_driver::{
     driver::Runner,
-    execution::{Execution, Failure},
-    shortcuts::Shortcut,
+    execution::{Execution, Failure, Shortcut},
 };
-use delay_formats::protocol::{EVENTS_ENV, Emitter, Event, Failing, Progress, REQUEST_ENV, Terms};
+use delay_formats::{
+    numbers::count,
+    protocol::{EVENTS_ENV, Emitter, Event, Failing, Progress, REQUEST_ENV, Terms},
+};
 use delay_sim::{
     access::ACCESS_ENV,
     places::PLACES_ENV,
-    wire::{Database, Fact, Limits, MAP_ENV, NODES_ENV, Schedule},
+    wire::{Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, THREADS_MAX},
 };
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -100,6 +102,8 @@ fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>, files: &UserFiles) -
 
 impl Server {
     pub(super) fn start(job: &'static Job, emitter: &'static Emitter, scratch: &Path) -> io::Result<Self> {
+        // Only the unique name is needed. The gateway creates the file once it has something to say.
+        let access = tempfile::NamedTempFile::with_suffix_in(".access", scratch)?.path().to_owned();
         Ok(Self {
             processes: HashMap::new(),
             fast_build: fast::find(&job.binary),
@@ -107,7 +111,7 @@ impl Server {
             lookahead: Some(Lookahead::new()),
             job,
             names: LazyNames::default(),
-            gateway: Gateway::new(job, tempfile::NamedTempFile::with_suffix_in(".access", scratch)?.path().into())?,
+            gateway: Gateway::new(job, access)?,
             files: UserFiles::of(job, scratch)?,
             lock: WorkspaceLock::of(job)?,
             waited: Duration::ZERO,
@@ -206,7 +210,12 @@ impl Runner for Server {
     }
 
     fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
-        let execution = self.execute(schedule, limits, allowed)?;
+        let mut execution = self.execute(schedule, limits, allowed)?;
+        if let Some(site) = execution.ended_by(End::TooManyThreads) {
+            let place = self.names.get(self.job)?.place(site.parse().unwrap_or_default());
+            let place = if place.is_empty() { place } else { format!("; they are started at {place}") };
+            execution.end_text = format!("it keeps more than {} at once{place}", count(THREADS_MAX as u64, "thread"));
+        }
         self.lookahead.take_if(|_| execution.has(Fact::SharesFiles) || execution.has(Fact::OutsideWork));
         self.gateway.learn_databases(schedule, &execution)?;
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);

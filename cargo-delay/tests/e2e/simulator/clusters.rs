@@ -111,7 +111,7 @@ fn the_count_of_faults_is_what_the_program_has_seen() {
     // After the default schedule, the measurement and the incidents, the first deviation runs twice to check determinism.
     losses.remove(23);
     let lost: u32 = losses.iter().sum();
-    outcome.says(&["20 random incidents", &format!("{lost} faults ({lost} drop)")]);
+    outcome.says(&[&format!("{lost} faults ({lost} drop)"), "20 random incidents"]);
 }
 
 #[test]

@@ -26,7 +26,9 @@ fn searching() -> Limits {
 }
 
 /// As for a report. The replies hold each event, and the process ends afterwards.
-const NARRATED: Limits = Limits { is_narrated: true, ..searching() };
+fn narrated() -> Limits {
+    Limits { is_narrated: true, ..searching() }
+}
 
 /// One schedule of one program.
 #[derive(Clone, Debug)]
@@ -156,9 +158,9 @@ fn each_schedule_gives_the_same_events_in_a_reused_process_as_in_a_fresh_one() {
 
     // A narrated execution is the last of its process, so each needs a process of its own, which runs another schedule first.
     for ((case, _), (predecessor, _)) in samples.iter().zip(samples.iter().cycle().skip(1)) {
-        let fresh = interpreter.run_fresh(case, NARRATED);
+        let fresh = interpreter.run_fresh(case, narrated());
         assert!(fresh.replies.iter().any(|reply| matches!(reply, Reply::Event(_))), "{case:?} has no events");
         interpreter.run_fresh(predecessor, searching());
-        assert_same(case, &fresh, &interpreter.run_reused(case, NARRATED));
+        assert_same(case, &fresh, &interpreter.run_reused(case, narrated()));
     }
 }

@@ -100,6 +100,9 @@ fn what_cannot_be_explored_is_said() {
         "main at src/special.rs:",
         "not explored: it calls `select`, which is not simulated; it passes outside the simulator",
     ]);
+    explore("10", "keeps_many_threads")
+        .ends_with(0)
+        .says(&["OPEN", "it keeps more than 4,000 threads at once; they are started at src/special.rs:"]);
     explore("10", "waits_in_select --inconclusive deny").ends_with(100);
     explore("10", "--mode ses").ends_with(2).says(&["--mode applies only to delay tests"]);
     explore("10", "--faults dorp=1").ends_with(2).says(&["`dorp` is not one of drop"]);

@@ -14,6 +14,7 @@ mod narration;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use crate::kernel::descriptors::Inode;
 use crate::wire::{Site, mix};
 use crash::Crash;
 use std::{
@@ -28,9 +29,6 @@ pub(crate) const BLOCK_BYTES: u64 = 4096;
 
 /// The unit in which a write can be torn.
 const SECTOR_BYTES: u64 = 512;
-
-/// The numbers of a device and of an inode on it.
-pub(crate) type Inode = (u64, u64);
 
 /// The newest so many unsynced changes decide whether two crash points are alike.
 const SHAPE_CHANGES: usize = 256;
@@ -112,6 +110,26 @@ impl Image {
             .get(&(offset / BLOCK_BYTES))
             .and_then(|it| it.get((offset % BLOCK_BYTES) as usize))
             .map_or(0, |it| *it)
+    }
+
+    /// Changes the image as a write of `bytes` at `offset` does. The image has to hold all existing blocks that the write overlaps.
+    pub(crate) fn write(&mut self, mut offset: u64, mut bytes: &[u8]) {
+        while !bytes.is_empty() {
+            let (block, start) =
+                (self.blocks.entry(offset / BLOCK_BYTES).or_default(), (offset % BLOCK_BYTES) as usize);
+            let (part, rest) = bytes.split_at(bytes.len().min(BLOCK_BYTES as usize - start));
+            block.resize(block.len().max(start + part.len()), 0);
+            block[start..start + part.len()].copy_from_slice(part);
+            (offset, bytes) = (offset + part.len() as u64, rest);
+            self.length = self.length.max(offset);
+        }
+    }
+
+    /// Changes the image as `ftruncate` does.
+    pub(crate) fn truncate(&mut self, length: u64) {
+        self.length = length;
+        self.blocks.split_off(&length.div_ceil(BLOCK_BYTES));
+        self.blocks.entry(length / BLOCK_BYTES).and_modify(|block| block.truncate((length % BLOCK_BYTES) as usize));
     }
 
     /// Some bytes of the block with this `index`, without trailing zeros.

@@ -14,6 +14,7 @@ use super::{
     outages::{Outage, Outages, Source},
 };
 use crate::{
+    devices::kernel::KernelDevice,
     scheduler::Scheduler,
     wire::{Disruption, Draw, Fact, Fault, Incident, Injection, MILLISECOND, Schedule, Site, mix},
 };
@@ -115,7 +116,13 @@ impl Injector {
     }
 
     /// The running host is about to make a `call`. Returns the faults that are due before it.
-    pub(crate) fn before_call(&mut self, scheduler: &mut Scheduler, hosts: &Hosts, call: Call) -> Vec<Injection> {
+    pub(crate) fn before_call(
+        &mut self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        hosts: &Hosts,
+        call: Call,
+    ) -> Vec<Injection> {
         let (host, at) = (scheduler.me().host, millisecond(scheduler));
         let occasion = self.calls.add(host, call, at);
         let applies = |fault: &Fault| may_inject(scheduler, *fault) && call.is_occasion_for(*fault, host, hosts);
@@ -126,8 +133,9 @@ impl Injector {
         }
         let may_begin = !faults.is_empty() || scheduler.budgets.outage_limits.is_some();
         if let Some(sampler) = self.sampler.as_mut().filter(|_| may_begin && self.pending.is_empty()) {
-            self.pending
-                .extend(sampler.draw(scheduler, hosts, occasion, &faults).iter().map(|it| (it.clone(), it.call)));
+            self.pending.extend(
+                sampler.draw(scheduler, kernel, hosts, occasion, &faults).iter().map(|it| (it.clone(), it.call)),
+            );
         }
         let is_due = |(injection, calls_left): &mut (Injection, u32)| {
             let counts = injection.call > 0 && injection.at <= at && injection.host == hosts.name(host);
@@ -211,10 +219,16 @@ impl Injector {
     }
 
     /// Ends the outages that have had their time. Returns whether there were any.
-    pub(crate) fn end_outages(&mut self, scheduler: &mut Scheduler, hosts: &Hosts, outages: &mut Outages) -> bool {
+    pub(crate) fn end_outages(
+        &mut self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        hosts: &Hosts,
+        outages: &mut Outages,
+    ) -> bool {
         let (now, injected, before) = (millisecond(scheduler), &self.injected, self.lasting.len());
         for index in self.lasting.extract_if(.., |index| injected[*index].at + injected[*index].lasts <= now) {
-            outages.end(scheduler, hosts, Site::default(), |_, source| source == Source::Incident(index));
+            outages.end(scheduler, kernel, hosts, Site::default(), |_, source| source == Source::Incident(index));
         }
         self.set_alarm(scheduler);
         self.lasting.len() < before

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     devices::hosts::Hosts,
+    kernel::Kernel,
     scheduler::Scheduler,
     wire::{Fault, Injection, Sample, Stream},
 };
@@ -74,6 +75,7 @@ impl Sampler {
     pub(super) fn draw(
         &mut self,
         scheduler: &Scheduler,
+        kernel: &Kernel,
         hosts: &Hosts,
         occasion: Occasion,
         faults: &[Fault],
@@ -91,7 +93,8 @@ impl Sampler {
         if !faults.is_empty()
             && let Some((fault, phase)) = self.due_fault(scheduler, occasion, faults)
         {
-            let mut shapes = Shapes { random: &mut self.random, sample: &mut self.sample, scheduler, hosts, occasion };
+            let mut shapes =
+                Shapes { random: &mut self.random, sample: &mut self.sample, scheduler, kernel, hosts, occasion };
             let injection = shapes.injection(fault, phase);
             self.sample.most_faults -= 1;
             self.ends.push(injection.at + injection.lasts);

@@ -6,6 +6,7 @@
 use super::calls::{Call, Focus, Occasion};
 use crate::{
     devices::hosts::Hosts,
+    kernel::Kernel,
     scheduler::Scheduler,
     wire::{Disruption, Fault, Injection, Sample, Scale, Stream},
 };
@@ -35,6 +36,7 @@ pub(super) struct Shapes<'a> {
     pub(super) random: &'a mut Stream,
     pub(super) sample: &'a mut Sample,
     pub(super) scheduler: &'a Scheduler,
+    pub(super) kernel: &'a Kernel,
     pub(super) hosts: &'a Hosts,
     pub(super) occasion: Occasion,
 }
@@ -126,7 +128,7 @@ impl Shapes<'_> {
         let (split, mut groups) = (self.random.weighted(weights.into_iter().zip(splits)), [Vec::new(), Vec::new()]);
         for host in 0..=self.hosts.nodes.len() {
             let side = ends.iter().position(|end| *end == host).or_else(|| match split {
-                Split::FromServers => self.scheduler.kernel.has_server(host).then_some(1),
+                Split::FromServers => self.kernel.has_server(host).then_some(1),
                 Split::FromAll => Some(1),
                 Split::OneLink => None,
                 Split::Random => self.random.pick([Some(0), Some(1), None]).flatten(),

@@ -2,6 +2,7 @@
 
 use crate::{
     http::{self, Message},
+    kernel::Kernel,
     scenario::{Call, Callable, Form, REQUESTS, Role, Source, Text},
     scheduler::Scheduler,
     wire::{MILLISECOND, Rule},
@@ -45,8 +46,8 @@ fn is_open_ended(response: &Message) -> bool {
 }
 
 impl Exchange {
-    pub(super) fn new(scheduler: &Scheduler, sockets: Option<(usize, usize)>) -> Self {
-        let server = sockets.and_then(|(client, _)| Some(scheduler.kernel.sockets[client].peer?.address));
+    pub(super) fn new(scheduler: &Scheduler, kernel: &Kernel, sockets: Option<(usize, usize)>) -> Self {
+        let server = sockets.and_then(|(client, _)| Some(kernel.sockets[client].peer?.address));
         let (work_before, step, time) = (scheduler.body.work_of_others, scheduler.steps, scheduler.clock.now());
         Self { sockets, server, work_before, step, time, ..Self::default() }
     }

@@ -8,6 +8,7 @@ pub(crate) mod obstacles;
 pub(crate) mod traffic;
 
 use crate::{
+    kernel::Kernel,
     scenario::{Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
     scheduler::{Scheduler, Wait},
     wire::{Effect, Fact, Kind, Reply, Settings, Site, Switch},
@@ -230,8 +231,8 @@ impl Race {
         }
     }
 
-    pub(crate) fn race_replies(&mut self, scheduler: &Scheduler) -> Vec<Reply> {
-        self.end_abandoned_exchange(scheduler);
+    pub(crate) fn race_replies(&mut self, scheduler: &Scheduler, kernel: &Kernel) -> Vec<Reply> {
+        self.end_abandoned_exchange(scheduler, kernel);
         if self.scenario().is_some() {
             return self.calls.iter().cloned().chain(self.traffic.outcome()).map(Reply::Call).collect();
         }

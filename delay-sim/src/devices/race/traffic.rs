@@ -13,9 +13,10 @@ use super::{
     exchange::{self, Exchange},
 };
 use crate::{
+    devices::kernel::KernelDevice,
     history::{BODY, Who},
     http::{self, BODY_BYTES_MAX, Message},
-    kernel::Endpoint,
+    kernel::{Endpoint, Kernel},
     scenario::{Call, Callable, Part, REQUESTS, Source, Text},
     scheduler::Scheduler,
     wire::{Rule, Switch},
@@ -169,14 +170,15 @@ impl Race {
     pub(crate) fn begin_exchange(
         &mut self,
         scheduler: &Scheduler,
+        kernel: &Kernel,
         sockets: Option<(usize, usize)>,
         bytes: &[u8],
     ) -> Option<(usize, bool)> {
         if !scheduler.has(Switch::RaceRequests) {
             return None;
         }
-        self.end_abandoned_exchange(scheduler);
-        let mut new = Exchange::new(scheduler, sockets);
+        self.end_abandoned_exchange(scheduler, kernel);
+        let mut new = Exchange::new(scheduler, kernel, sockets);
         if !self.is_own(scheduler, &new, bytes) {
             new.source = self.has_begun_requests().then_some(Source::Outgoing);
             self.traffic.exchanges.extend(sockets.map(|_| new));
@@ -207,15 +209,12 @@ impl Race {
     }
 
     /// Ends an exchange whose connection has ended, or whose response is a stream that the test has stopped waiting for.
-    pub(super) fn end_abandoned_exchange(&mut self, scheduler: &Scheduler) {
+    pub(super) fn end_abandoned_exchange(&mut self, scheduler: &Scheduler, kernel: &Kernel) {
         let Some(exchange @ &Exchange { sockets: Some((client, _)), is_held: false, .. }) = self.traffic.current()
         else {
             return;
         };
-        if scheduler.kernel.is_closed(client)
-            || scheduler.kernel.has_heard_the_end(client)
-            || exchange.response().is_some()
-        {
+        if kernel.is_closed(client) || kernel.has_heard_the_end(client) || exchange.response().is_some() {
             self.end_exchange(scheduler, &[]);
         }
     }
@@ -287,20 +286,20 @@ impl Race {
     }
 
     /// Both ends of the connection of `socket`, if `bytes` begin a request there and are no part of a body.
-    fn begins_request(&self, scheduler: &Scheduler, socket: usize, bytes: &[u8]) -> Option<(usize, usize)> {
-        let sockets = (socket, scheduler.kernel.other_end(socket).filter(|_| http::begins_request(bytes))?);
+    fn begins_request(&self, kernel: &Kernel, socket: usize, bytes: &[u8]) -> Option<(usize, usize)> {
+        let sockets = (socket, kernel.other_end(socket).filter(|_| http::begins_request(bytes))?);
         let last = self.traffic.on_socket(socket).map(|at| &self.traffic.exchanges[at]);
         last.is_none_or(|it| it.sockets == Some(sockets) && it.request().is_some_and(|it| it.is_complete))
             .then_some(sockets)
     }
 
     /// The kernel has taken `bytes` for a server outside the test's process.
-    pub(crate) fn sent_outside(&mut self, scheduler: &Scheduler, socket: usize, bytes: &[u8]) {
+    pub(crate) fn sent_outside(&mut self, scheduler: &Scheduler, kernel: &Kernel, socket: usize, bytes: &[u8]) {
         if !self.has_begun_requests() {
             return;
         }
-        if let sockets @ Some(_) = self.begins_request(scheduler, socket, bytes) {
-            let mut new = Exchange::new(scheduler, sockets);
+        if let sockets @ Some(_) = self.begins_request(kernel, socket, bytes) {
+            let mut new = Exchange::new(scheduler, kernel, sockets);
             new.source = self.traffic.current.map(|_| Source::Outgoing);
             self.traffic.exchanges.push(new);
         }
@@ -308,9 +307,15 @@ impl Race {
     }
 
     /// The program is about to send `bytes` to a socket of its own.
-    pub(crate) fn before_sending(&mut self, scheduler: &mut Scheduler, socket: usize, bytes: &[u8]) -> Sent {
-        if let sockets @ Some(_) = self.begins_request(scheduler, socket, bytes) {
-            self.begin_exchange(scheduler, sockets, bytes);
+    pub(crate) fn before_sending(
+        &mut self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        socket: usize,
+        bytes: &[u8],
+    ) -> Sent {
+        if let sockets @ Some(_) = self.begins_request(kernel, socket, bytes) {
+            self.begin_exchange(scheduler, kernel, sockets, bytes);
         }
         let is_held = |it: &&mut Exchange| it.is_held && it.sockets.is_some_and(|(client, _)| client == socket);
         let Some(exchange) = self.traffic.current.map(|at| &mut self.traffic.exchanges[at]).filter(is_held) else {
@@ -320,9 +325,9 @@ impl Race {
         if !Message::request(&exchange.request).is_some_and(|request| request.is_complete) {
             return Sent::Held;
         }
-        match self.hold_request(scheduler) {
+        match self.hold_request(scheduler, kernel) {
             0 => {
-                self.answer_held_request(scheduler);
+                self.answer_held_request(scheduler, kernel);
                 Sent::Held
             }
             callers => Sent::BeginsRace(callers),
@@ -343,9 +348,9 @@ impl Race {
     }
 
     /// The present request is complete. If it is the last one of the race, begins the scenario and returns its number of callers.
-    pub(crate) fn hold_request(&mut self, scheduler: &mut Scheduler) -> usize {
+    pub(crate) fn hold_request(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice) -> usize {
         let Some(exchange) = self.traffic.current() else { return 0 };
-        let client = exchange.sockets.map(|(client, _)| &scheduler.kernel.sockets[client]);
+        let client = exchange.sockets.map(|(client, _)| &kernel.sockets[client]);
         let (index, route) = (self.traffic.count - 1, client.and_then(|client| Some((client.host, client.peer?))));
         let whole = exchange.request().filter(|_| client.is_none());
         let bytes = whole.map_or_else(|| exchange.request.clone(), |it| it.to_bytes());
@@ -390,7 +395,7 @@ impl Race {
     }
 
     /// Ends the exchange of the request that was held last. A client on a socket gets its response from the server's end.
-    pub(crate) fn answer_held_request(&mut self, scheduler: &mut Scheduler) {
+    pub(crate) fn answer_held_request(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice) {
         let (slot, response) = self.chosen_response(scheduler);
         let Traffic { notes, exchanges, current, .. } = &mut self.traffic;
         notes.extend(slot.map(|slot| (exchanges.len(), Call::returned(Source::Input, "", slot.to_string()))));
@@ -400,9 +405,9 @@ impl Race {
         };
         let messages = [exchange.request(), Message::response(&response, b"")];
         // The client may have gone, and then needs neither.
-        _ = scheduler.kernel_now().send_all(server, &response);
+        _ = kernel.now(scheduler).send_all(server, &response);
         if messages.iter().flatten().any(Message::closes) {
-            _ = scheduler.kernel.shutdown(server, libc::SHUT_WR);
+            _ = kernel.as_it_is(scheduler).shutdown(server, libc::SHUT_WR);
         }
     }
 }

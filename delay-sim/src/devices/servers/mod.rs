@@ -14,6 +14,7 @@ mod senders;
 
 use super::race::Race;
 use crate::{
+    devices::kernel::KernelDevice,
     history::{
         log::Offer,
         overlaps::{HOLD_REQUESTS_MAX, Served},
@@ -178,10 +179,11 @@ impl Servers {
     pub(crate) fn add_connection(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         socket: usize,
         to: Endpoint,
     ) -> Result<usize, i32> {
-        let relay = scheduler.kernel_now().connect_to_relay(socket, to)?;
+        let relay = kernel.now(scheduler).connect_to_relay(socket, to)?;
         let (answer, loses_answer, is_shut, is_closed, has_hung_up) = Default::default();
         // Some servers speak first.
         let (is_awaited, last_request) = (true, scheduler.steps);
@@ -209,6 +211,7 @@ impl Servers {
     pub(crate) fn before_request(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         connection: usize,
         site: Site,
         stack: u64,
@@ -241,7 +244,7 @@ impl Servers {
                         format!("is {milliseconds} ms late with its next request"),
                     );
                 }
-                _ => self.suffer(scheduler, connection, sender, mishap),
+                _ => self.suffer(scheduler, kernel, connection, sender, mishap),
             }
         }
         let arrives = request.arrives;
@@ -266,7 +269,14 @@ impl Servers {
         }
     }
 
-    fn suffer(&mut self, scheduler: &mut Scheduler, connection: usize, sender: Sender, mishap: Mishap) {
+    fn suffer(
+        &mut self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        connection: usize,
+        sender: Sender,
+        mishap: Mishap,
+    ) {
         scheduler.note_for(
             sender.who,
             sender.site.own,
@@ -279,7 +289,7 @@ impl Servers {
             Mishap::SlowRequest | Mishap::SlowAnswer => {
                 return holds.push_back(Hold { connection, mishap, step: scheduler.steps, served: *served });
             }
-            Mishap::LostRequest => scheduler.kernel.reset(connections[connection].socket),
+            Mishap::LostRequest => kernel.as_it_is(scheduler).reset(connections[connection].socket),
             Mishap::LostAnswer => connections[connection].loses_answer = true,
         }
         scheduler.spend_fault(Fault::Drop);
@@ -306,25 +316,30 @@ impl Servers {
     }
 
     /// Takes the next thing that a server should get: the end of a connection, or else the oldest request that is not held back.
-    pub(crate) fn next_delivery(&mut self, scheduler: &mut Scheduler, race: &Race) -> Option<Delivery> {
+    pub(crate) fn next_delivery(
+        &mut self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        race: &Race,
+    ) -> Option<Delivery> {
         let (steps, now, served) = (scheduler.steps, scheduler.clock.now(), self.served);
-        scheduler.kernel.advance(now);
+        kernel.as_it_is(scheduler).advance(now);
         let divisor = if scheduler.follows(Rule::RequestTime) { 1 } else { revision::SHORT_HOLD_DIVISOR };
         let (requests_max, steps_max) = (HOLD_REQUESTS_MAX / divisor, HOLD_STEPS_MAX / divisor);
         self.holds.retain(|it| served - it.served < requests_max && steps - it.step < steps_max);
-        let (requests, kernel) = (&*self, &scheduler.kernel);
+        let requests = &*self;
         let has_ended = |(index, it): (usize, &Connection)| {
             !it.is_closed
                 && (kernel.is_closed(it.socket) || !it.is_shut && kernel.has_heard_the_end(it.relay))
                 && requests.queue.iter().all(|request| request.connection != index)
         };
         if let Some(connection) = requests.connections.iter().enumerate().position(has_ended) {
-            return Some(self.delivery(scheduler, race, connection, None));
+            return Some(self.delivery(scheduler, kernel, race, connection, None));
         }
         let is_due = |it: &Request| it.arrives <= now && !requests.is_held(it.connection, Mishap::SlowRequest);
         let oldest = requests.queue.iter().position(is_due)?;
         let request = self.queue.remove(oldest);
-        Some(self.delivery(scheduler, race, request.connection, Some(request)))
+        Some(self.delivery(scheduler, kernel, race, request.connection, Some(request)))
     }
 
     /// The execution is over, so a server that closes a connection now has not hung up on the program.
@@ -333,14 +348,20 @@ impl Servers {
     }
 
     /// Takes the requests that are left when the test exits.
-    pub(crate) fn last_deliveries(&mut self, scheduler: &mut Scheduler, race: &Race) -> Vec<Delivery> {
+    pub(crate) fn last_deliveries(
+        &mut self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        race: &Race,
+    ) -> Vec<Delivery> {
         let queue = std::mem::take(&mut self.queue);
-        queue.into_iter().map(|request| self.delivery(scheduler, race, request.connection, None)).collect()
+        queue.into_iter().map(|request| self.delivery(scheduler, kernel, race, request.connection, None)).collect()
     }
 
     fn delivery(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         race: &Race,
         connection: usize,
         request: Option<Request>,
@@ -349,9 +370,9 @@ impl Servers {
         let is_later_read = sender.is_some_and(|sender| race.reads_later(sender.who));
         let it = &mut self.connections[connection];
         it.reader.keep_rows(is_later_read);
-        let bytes = scheduler.kernel.receive_bytes(it.relay, usize::MAX, false).unwrap_or_default();
-        it.is_closed = scheduler.kernel.is_closed(it.socket);
-        it.is_shut = it.is_closed || scheduler.kernel.has_heard_the_end(it.relay);
+        let bytes = kernel.as_it_is(scheduler).receive_bytes(it.relay, usize::MAX, false).unwrap_or_default();
+        it.is_closed = kernel.is_closed(it.socket);
+        it.is_shut = it.is_closed || kernel.has_heard_the_end(it.relay);
         it.is_awaited = !it.is_closed && (it.is_awaited || !bytes.is_empty());
         let statements = it.reader.read_request(&bytes);
         self.created.sends(connection, &statements, sender.filter(|_| !it.has_unanswered_request).map(|it| it.stack));
@@ -468,7 +489,7 @@ impl Servers {
     }
 
     /// Lets the program read the answers that are not held back. Returns whether there were any.
-    pub(crate) fn pass_on_answers(&mut self, scheduler: &mut Scheduler) -> bool {
+    pub(crate) fn pass_on_answers(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice) -> bool {
         let (mut has_news, mut cause) = (false, None);
         for index in 0..self.connections.len() {
             let is_unsent = self.queue.iter().any(|request| request.connection == index);
@@ -478,16 +499,16 @@ impl Servers {
                 continue;
             }
             if it.loses_answer && !is_unsent {
-                scheduler.kernel.reset(it.socket);
+                kernel.as_it_is(scheduler).reset(it.socket);
             }
-            match scheduler.kernel.send_bytes(it.relay, &it.answer, 0) {
+            match kernel.as_it_is(scheduler).send_bytes(it.relay, &it.answer, 0) {
                 Err(libc::EAGAIN) => continue,
                 Ok(length) => drop(it.answer.drain(..length)),
                 Err(_) => it.answer.clear(),
             }
             (has_news, cause) = (true, cause.max(it.node));
             if it.answer.is_empty() && std::mem::take(&mut it.has_hung_up) {
-                scheduler.kernel.hang_up(it.relay);
+                kernel.as_it_is(scheduler).hang_up(it.relay);
                 if scheduler.limits.is_narrated && !it.is_shut {
                     scheduler.note_for((0, 0), 0, Kind::HangsUp, self.exchange(index), String::new());
                 }

@@ -36,12 +36,12 @@ fn loopback_is_the_senders_host_and_only_nodes_have_other_addresses() {
 
 #[test]
 fn a_partition_cuts_one_pair_of_hosts_for_30_seconds() {
-    let (mut scheduler, Devices { mut hosts, .. }) = on_node("rr partition=1", &[("main", 1, 1)]);
+    let (mut scheduler, Devices { mut hosts, mut kernel, .. }) = on_node("rr partition=1", &[("main", 1, 1)]);
     for (milliseconds, is_cut) in [(0, true), (29_999, true), (30_001, false)] {
         scheduler.clock.jump_to(milliseconds * MILLISECOND);
         let cuts = [(1, 1), (1, 2), (2, 1), (0, 1)].map(|(from, to)| {
-            hosts.offer_partition(&mut scheduler, from, to, line(1));
-            scheduler.kernel_now().cut_until(from, to).is_some()
+            hosts.offer_partition(&mut scheduler, &mut kernel, from, to, line(1));
+            kernel.now(&mut scheduler).cut_until(from, to).is_some()
         });
         assert_eq!(cuts, [false, is_cut, is_cut, false]);
     }
@@ -50,9 +50,9 @@ fn a_partition_cuts_one_pair_of_hosts_for_30_seconds() {
 #[test]
 fn a_partial_partition_cuts_one_direction_or_both() {
     for (alternative, expected) in [(0, [false, false]), (1, [true, false]), (2, [true, true])] {
-        let (mut scheduler, devices) = on_node("rr partial-partition=1", &[("main", 1, alternative)]);
-        devices.hosts.offer_partial_partition(&mut scheduler, 1, 2, line(1));
-        assert_eq!([(1, 2), (2, 1)].map(|(from, to)| scheduler.kernel.cut_until(from, to).is_some()), expected);
+        let (mut scheduler, mut devices) = on_node("rr partial-partition=1", &[("main", 1, alternative)]);
+        devices.hosts.offer_partial_partition(&mut scheduler, &mut devices.kernel, 1, 2, line(1));
+        assert_eq!([(1, 2), (2, 1)].map(|(from, to)| devices.kernel.cut_until(from, to).is_some()), expected);
     }
 }
 

@@ -41,7 +41,7 @@ fn a_scenario_runs_only_in_its_own_race_and_if_its_calls_exist() {
 
 #[test]
 fn the_calls_of_a_race_are_reported_with_their_overlap_and_their_ends() {
-    let (mut scheduler, Devices { mut race, .. }) = start("rr race=1//0|1/1", &[("main", 2, 1)]);
+    let (mut scheduler, Devices { mut race, kernel, .. }) = start("rr race=1//0|1/1", &[("main", 2, 1)]);
     begin_race(&mut race, &mut scheduler);
     begin_calls(&mut race, &mut scheduler);
     for (caller, result) in [(2, "None"), (1, "")] {
@@ -50,7 +50,7 @@ fn the_calls_of_a_race_are_reported_with_their_overlap_and_their_ends() {
         race.end_call(&mut scheduler, caller, result.as_bytes());
     }
     assert!(!race.has_open_call(None));
-    let replies = race.race_replies(&scheduler);
+    let replies = race.race_replies(&scheduler, &kernel);
     let calls = replies.iter().filter_map(|reply| if let Reply::Call(call) = reply { Some(call) } else { None });
     assert_eq!(
         calls.map(|it| (&*it.name.0, it.status, it.began..it.ended, &*it.result.0)).collect::<Vec<_>>(),
@@ -64,27 +64,34 @@ fn the_calls_of_a_race_are_reported_with_their_overlap_and_their_ends() {
 
 #[test]
 fn only_answered_writes_of_the_test_itself_can_race() {
-    let (scheduler, Devices { mut race, .. }) = start("rr race-requests", &[]);
+    let (scheduler, Devices { mut race, kernel, .. }) = start("rr race-requests", &[]);
     for (request, response) in [(POST, OK), (GET, OK), (POST, &[])] {
-        race.begin_exchange(&scheduler, None, request).unwrap();
-        assert_eq!(race.begin_exchange(&scheduler, None, request), None, "this request is a handler's");
+        race.begin_exchange(&scheduler, &kernel, None, request).unwrap();
+        assert_eq!(race.begin_exchange(&scheduler, &kernel, None, request), None, "this request is a handler's");
         race.end_exchange(&scheduler, response);
     }
     let role = |reply| if let Reply::Callable(callable) = reply { Some(callable.role) } else { None };
-    assert!(race.race_replies(&scheduler).into_iter().filter_map(role).eq([Role::Call, Role::Read, Role::Unraced]));
+    assert!(race.race_replies(&scheduler, &kernel).into_iter().filter_map(role).eq([
+        Role::Call,
+        Role::Read,
+        Role::Unraced
+    ]));
 }
 
 #[test]
 fn a_write_beside_a_long_poll_can_race_and_a_streamed_body_counts() {
-    let (mut scheduler, Devices { mut race, .. }) = start("rr race-requests", &[]);
+    let (mut scheduler, Devices { mut race, kernel, .. }) = start("rr race-requests", &[]);
     scheduler.schedule.settings.revision = crate::wire::revision::REVISION;
-    assert_eq!([GET, POST].map(|it| race.begin_exchange(&scheduler, None, it)), [Some((0, false)), Some((1, false))]);
+    assert_eq!(
+        [GET, POST].map(|it| race.begin_exchange(&scheduler, &kernel, None, it)),
+        [Some((0, false)), Some((1, false))]
+    );
     for (index, part, bytes) in
         [(0, Part::Response, CONFLICT), (1, Part::Response, OK), (1, Part::ResponseBody, b"late")]
     {
         race.passes_layer(&scheduler, index, part, bytes);
     }
-    let [Reply::Callable(poll), Reply::Callable(write)] = &race.race_replies(&scheduler)[..] else { panic!() };
+    let [Reply::Callable(poll), Reply::Callable(write)] = &race.race_replies(&scheduler, &kernel)[..] else { panic!() };
     assert_eq!((poll.response.to_bytes(), write.role), (CONFLICT.to_vec(), Role::Call));
     assert!(write.response.0.ends_with("late"));
 }
@@ -93,10 +100,10 @@ fn a_write_beside_a_long_poll_can_race_and_a_streamed_body_counts() {
 fn the_test_gets_the_raced_response_that_is_like_its_usual_one() {
     let fresh: &[u8] = b"HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nfresh";
     for responses in [[fresh, CONFLICT], [CONFLICT, fresh]] {
-        let (mut scheduler, Devices { mut race, .. }) = start("rr race-requests race=0//0|0/", &[]);
+        let (mut scheduler, Devices { mut race, mut kernel, .. }) = start("rr race-requests race=0//0|0/", &[]);
         scheduler.schedule.usual_messages = vec![Text::of_bytes(POST), Text::of_bytes(OK)];
-        assert_eq!(race.begin_exchange(&scheduler, None, POST), Some((0, true)));
-        assert_eq!(race.hold_request(&mut scheduler), 2);
+        assert_eq!(race.begin_exchange(&scheduler, &kernel, None, POST), Some((0, true)));
+        assert_eq!(race.hold_request(&mut scheduler, &mut kernel), 2);
         begin_calls(&mut race, &mut scheduler);
         (1..).zip(responses).for_each(|(caller, response)| race.end_call(&mut scheduler, caller, response));
         assert!(race.held_response(&scheduler).ends_with(b"fresh"));
@@ -112,10 +119,11 @@ fn usual_messages_get_the_ids_of_the_present_execution() {
         OK,
     ];
     for (switch, callers) in [("", 0), (" early-request", 2)] {
-        let (mut scheduler, Devices { mut race, .. }) = start(&format!("rr race-requests{switch} race=0//0|1/"), &[]);
+        let (mut scheduler, Devices { mut race, mut kernel, .. }) =
+            start(&format!("rr race-requests{switch} race=0//0|1/"), &[]);
         scheduler.schedule.usual_messages = usual.map(Text::of_bytes).into();
-        race.begin_exchange(&scheduler, None, POST);
-        assert_eq!(race.hold_request(&mut scheduler), callers);
+        race.begin_exchange(&scheduler, &kernel, None, POST);
+        assert_eq!(race.hold_request(&mut scheduler, &mut kernel), callers);
         assert!(race.held_response(&scheduler).ends_with(b"content-length: 8\r\n\r\norder 17"));
         assert_eq!(race.held_request(1).is_some_and(|it| it.bytes.starts_with(b"DELETE /orders/17 ")), callers > 0);
     }

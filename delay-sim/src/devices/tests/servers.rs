@@ -19,33 +19,33 @@ const DRIVER: Site = Site { own: 0, ..line(98) };
 
 /// A client passes a `request` through a channel to the driver of a new connection. Returns the socket.
 fn send(scheduler: &mut Scheduler, devices: &mut Devices, request: &str) -> Result<usize, i32> {
-    let socket = scheduler.kernel.add_socket(Socket::new(0, Ipv4Addr::UNSPECIFIED.into(), true));
+    let socket = devices.kernel.as_it_is(scheduler).add_socket(Socket::new(0, Ipv4Addr::UNSPECIFIED.into(), true));
     let server = Endpoint::destination(0, (Ipv4Addr::LOCALHOST, 7).into());
-    let connection = devices.servers.add_connection(scheduler, socket, server).unwrap();
+    let connection = devices.servers.add_connection(scheduler, &mut devices.kernel, socket, server).unwrap();
     scheduler.point(Kind::Write, None, X);
     for (task, site, usage) in [(1, CLIENT, Use::Write), (2, DRIVER, Use::Read)] {
         scheduler.me().task = task;
         devices.servers.senders.trace_sender(scheduler, site, task, X, usage);
     }
-    let arrives = devices.servers.before_request(scheduler, connection, DRIVER, 2);
-    scheduler.kernel.send_bytes(socket, request.as_bytes(), arrives).map(|_| socket)
+    let arrives = devices.servers.before_request(scheduler, &mut devices.kernel, connection, DRIVER, 2);
+    devices.kernel.as_it_is(scheduler).send_bytes(socket, request.as_bytes(), arrives).map(|_| socket)
 }
 
 /// Sends all `requests` at once. Returns each as the server gets it, each answer in capitals as it is read, and `!` for a reset.
 fn serve(scheduler: &mut Scheduler, devices: &mut Devices, requests: &[&str]) -> String {
     let mut sockets: Vec<_> = requests.iter().map(|it| send(scheduler, devices, it)).collect();
-    let (Devices { servers, race, .. }, mut events) = (devices, Vec::new());
+    let (Devices { servers, race, kernel, .. }, mut events) = (devices, Vec::new());
     loop {
-        if let Some(delivery) = servers.next_delivery(scheduler, race) {
+        if let Some(delivery) = servers.next_delivery(scheduler, kernel, race) {
             events.extend(&delivery.bytes);
             servers.receive_answer(scheduler, delivery.connection, &delivery.bytes.to_ascii_uppercase());
             servers.after_delivery(scheduler, race, delivery);
         } else if !servers.end_hold() {
             return String::from_utf8(events).unwrap();
         }
-        servers.pass_on_answers(scheduler);
+        servers.pass_on_answers(scheduler, kernel);
         sockets.retain(|socket| {
-            let answer = socket.and_then(|socket| scheduler.kernel.receive_bytes(socket, usize::MAX, false));
+            let answer = socket.and_then(|socket| kernel.as_it_is(scheduler).receive_bytes(socket, usize::MAX, false));
             match &answer {
                 Err(libc::ECONNRESET) => events.push(b'!'),
                 answer => events.extend(answer.iter().flatten()),

@@ -9,7 +9,7 @@ const SERVER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALH
 /// A new socket, whose descriptor is its index.
 fn socket(kernel: &mut Kernel) -> usize {
     let socket = kernel.add_socket(Socket::new(0, Ipv4Addr::UNSPECIFIED.into(), true));
-    kernel.open(socket.try_into().unwrap(), Object::Socket(socket));
+    kernel.open(socket.try_into().unwrap(), crate::kernel::FdKind::Simulated(Object::Socket(socket)), 0);
     socket
 }
 

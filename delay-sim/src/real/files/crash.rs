@@ -3,15 +3,16 @@
 use super::{
     Files,
     inodes::descriptor_path,
-    regular_file,
     restore::{check_inode, renew_inode, restore},
 };
 use crate::{
     devices::{
         disk::{BLOCK_BYTES, Cell, Inode, Value, crash::Crash},
         fault_points::{Before, FaultPoints, STATES_MAX, learn_crash_states},
+        kernel::KernelDevice,
     },
     machine::frames,
+    real::descriptor::regular_file,
     scheduler::Scheduler,
     wire::revision,
 };
@@ -57,6 +58,7 @@ impl Files {
 
     fn restore(&mut self, cells: &Reverted) -> io::Result<()> {
         let sector_bytes = self.disk.sector_bytes;
+        self.inodes.forget_contents();
         restore(&mut self.inodes, &Vec::from_iter(cells), sector_bytes)
     }
 
@@ -113,9 +115,14 @@ impl Files {
 
     /// The files on which `host` has used `F_SETLK`. Such locks belong to the process, so a library such as SQLite lists them in a
     /// static, by inode. That list survives the crash, and the files get new inodes to escape it.
-    pub(crate) fn files_with_process_locks(&mut self, host: usize) -> BTreeSet<(Inode, PathBuf)> {
-        let descriptors = self.locks.take_process_locks(host).into_iter();
-        descriptors.filter_map(|fd| Some((regular_file(fd)?, fs::read_link(descriptor_path(fd)).ok()?))).collect()
+    pub(crate) fn files_with_process_locks(kernel: &mut KernelDevice, host: usize) -> BTreeSet<(Inode, PathBuf)> {
+        let descriptors =
+            kernel.table().iter_mut().filter_map(|(fd, it)| it.process_locker.take_if(|it| *it == host).map(|_| fd));
+        let descriptors: Vec<i32> = descriptors.collect();
+        descriptors
+            .into_iter()
+            .filter_map(|fd| Some((regular_file(kernel, fd)?, fs::read_link(descriptor_path(fd)).ok()?)))
+            .collect()
     }
 
     /// A failed `fsync` leaves the blocks of `file` as they were at its last sync. Linux marks such pages as clean, and may evict them.

@@ -1,8 +1,8 @@
 //! Lets calls on files fail, under `--faults io-error=N`. `history/io_errors.rs` judges what the test makes of that.
 
-use super::{Files, inodes::descriptor_path, opened_path, regular_file, shown};
+use super::{Files, inodes::descriptor_path, opened_path, shown};
 use crate::{
-    devices::fault_points::FaultPoints,
+    devices::{disk::Inode, fault_points::FaultPoints},
     machine::frames,
     real::guard,
     scheduler::Scheduler,
@@ -100,15 +100,15 @@ fn inject(scheduler: &mut Scheduler, kind: Kind, errno: i32, text: String) {
 }
 
 impl Files {
-    /// Returns how many of `length` bytes a write to `fd` may write, or its error. After a partial write the next one fails.
+    /// Returns how many of `length` bytes a write to `fd`, which may be a regular `file`, may write, or its error. After a partial write the next one fails.
     pub(crate) fn may_fail_write(
         &mut self,
         scheduler: &mut Scheduler,
         fault_points: &mut FaultPoints,
-        fd: i32,
+        (fd, file): (i32, Option<Inode>),
         length: usize,
     ) -> Result<usize, i32> {
-        let Some(file) = scheduler.budgets.allows(Fault::IoError).then(|| regular_file(fd)).flatten() else {
+        let Some(file) = file.filter(|_| scheduler.budgets.allows(Fault::IoError)) else {
             return Ok(length);
         };
         let (path, (_, errors)) = (descriptor_path(fd), Operation::Write.describe());

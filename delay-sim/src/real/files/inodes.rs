@@ -6,13 +6,16 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ffi::OsStr,
+    ffi::{CString, OsStr},
     fs::File,
     io,
     ops::Range,
     os::{
-        fd::AsRawFd as _,
-        unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _},
+        fd::{AsRawFd as _, FromRawFd as _},
+        unix::{
+            ffi::OsStrExt as _,
+            fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _},
+        },
     },
     path::{Path, PathBuf},
 };
@@ -23,12 +26,17 @@ const HANDLES_MIN: usize = 16;
 /// From this many handles on, the limit on descriptors is raised, so that the program keeps its share.
 const HANDLES_WITHIN_LIMIT: usize = 128;
 
+/// At most this many blocks of a file are remembered. A change to more blocks reads the real file.
+const REMEMBERED_BLOCKS_MAX: usize = 64;
+
 #[derive(Default)]
 pub(crate) struct Inodes {
     /// Opened with `O_PATH`. An inode's number is not reused while it has a handle.
     handles: BTreeMap<Inode, File>,
     /// The files whose handles have been opened again for reading.
     readable: BTreeSet<Inode>,
+    /// The length and some blocks of the files that only recorded calls can change.
+    contents: BTreeMap<Inode, Image>,
     needed: usize,
     is_limit_raised: bool,
 }
@@ -36,10 +44,6 @@ pub(crate) struct Inodes {
 /// A path that leads to the inode of `fd`, whatever has become of its name.
 pub(crate) fn descriptor_path(fd: i32) -> PathBuf {
     format!("/proc/self/fd/{fd}").into()
-}
-
-fn open_handle(path: &Path, flags: i32) -> io::Result<File> {
-    File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)
 }
 
 fn raise_descriptor_limit() {
@@ -70,8 +74,13 @@ impl Inodes {
         Ok(inode)
     }
 
+    /// Remembers that a held `file` has just been created.
+    pub(super) fn remember_empty(&mut self, file: Inode) {
+        self.contents.extend(self.handles.contains_key(&file).then(|| (file, Image::default())));
+    }
+
     pub(super) fn hold(&mut self, path: &Path) -> io::Result<Inode> {
-        self.keep(open_handle(path, 0)?)
+        self.keep(File::options().read(true).custom_flags(libc::O_PATH).open(path)?)
     }
 
     /// The same for a `path` that leads to `inode`. That takes no system call if the inode is held already.
@@ -81,9 +90,13 @@ impl Inodes {
 
     /// Holds the inode that has this `name`, if there is one. A symbolic link is not followed.
     pub(super) fn look_up(&mut self, directory: Inode, name: &OsStr) -> io::Result<Option<Inode>> {
-        match open_handle(&self.path(directory).join(name), libc::O_NOFOLLOW) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            handle => self.keep(handle?).map(Some),
+        let (name, flags) = (CString::new(name.as_bytes())?, libc::O_PATH | libc::O_NOFOLLOW | libc::O_CLOEXEC);
+        // SAFETY: the name is a C string.
+        match unsafe { libc::openat(self.handle(directory).as_raw_fd(), name.as_ptr(), flags) } {
+            -1 if errno() == libc::ENOENT => Ok(None),
+            -1 => Err(io::Error::last_os_error()),
+            // SAFETY: the descriptor is new.
+            fd => self.keep(unsafe { File::from_raw_fd(fd) }).map(Some),
         }
     }
 
@@ -104,6 +117,7 @@ impl Inodes {
             let needed = needed();
             self.handles.retain(|inode, _| needed.contains(inode));
             self.readable.retain(|inode| needed.contains(inode));
+            self.contents.retain(|inode, _| needed.contains(inode));
             self.needed = needed.len();
         }
     }
@@ -116,6 +130,36 @@ impl Inodes {
         })
     }
 
+    /// Files may have changed in a way that was not recorded.
+    pub(super) fn forget_contents(&mut self) {
+        self.contents.clear();
+    }
+
+    pub(super) fn remembered_length(&self, file: Inode) -> Option<u64> {
+        self.contents.get(&file).map(|image| image.length)
+    }
+
+    /// Remembers an `image` of some part of `file` after a change to that part.
+    pub(super) fn remember(&mut self, file: Inode, image: Image) {
+        let known = self.contents.entry(file).or_default();
+        known.truncate(image.length);
+        known.blocks.extend(image.blocks);
+        if known.blocks.len() > REMEMBERED_BLOCKS_MAX {
+            known.blocks.clear();
+        }
+    }
+
+    /// As [`Self::image`], but without a system call if those `bytes` are remembered.
+    pub(super) fn remembered_image(&mut self, file: Inode, bytes: Range<u64>) -> io::Result<Image> {
+        let remembered = self.contents.get(&file).and_then(|Image { length, blocks }| {
+            let indices = bytes.start / BLOCK_BYTES..bytes.end.min(*length).div_ceil(BLOCK_BYTES);
+            let blocks = indices.map(|index| Some((index, blocks.get(&index)?.clone()))).collect::<Option<_>>()?;
+            Some(Image { length: *length, blocks })
+        });
+        remembered.map_or_else(|| self.image(file, bytes), Ok)
+    }
+
+    /// Reads the length of `file`, and the blocks that overlap `bytes`.
     pub(super) fn image(&mut self, file: Inode, bytes: Range<u64>) -> io::Result<Image> {
         if !self.readable.contains(&file) {
             // The handle keeps its number, so that the program's descriptors keep theirs.

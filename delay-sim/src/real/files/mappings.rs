@@ -121,6 +121,7 @@ impl Files {
     pub(crate) fn add_map(&mut self, scheduler: &mut Scheduler, addresses: Range<usize>, fd: i32, offset: u64) {
         self.record_stores(scheduler);
         self.release_inodes();
+        self.inodes.forget_contents();
         let held = self.inodes.hold(&descriptor_path(fd));
         let Some(file) = self.or_obstruct(scheduler, held) else { return };
         let host = scheduler.me().host;

@@ -1,4 +1,7 @@
-//! Tells the simulated disk (`devices/disk/`) what each call changes, by looking at the real files before and after the call.
+//! Tells the simulated disk (`devices/disk/`) what each call changes, from an image of the file before and after the call.
+//!
+//! The simulator remembers the blocks that were changed last, and computes the effect of a write or a truncation. It reads the real file
+//! instead if the file is mapped, or once the descriptors are exposed to code that it does not see.
 //!
 //! The changes of a node are always recorded, since the test may restart it. The test's own changes survive every crash, so they
 //! are recorded only if a failed `fsync` could drop them, or if they could overwrite a change of a node.
@@ -11,13 +14,14 @@ pub(crate) mod mappings;
 mod restore;
 pub(crate) mod shared;
 
-use super::descriptor;
+use super::descriptor::{self, regular_file};
 use crate::{
     devices::{
-        disk::{Call, Cell, Disk, Edit, Inode, Value},
+        disk::{Call, Cell, Disk, Edit, Image, Inode, Value},
         fault_points::FaultPoints,
+        kernel::KernelDevice,
     },
-    kernel::timeline::BYTES_KEPT,
+    kernel::{Kernel, descriptors::FdKind, timeline::BYTES_KEPT},
     machine::{
         errno::{errno, fail, set_errno},
         frames,
@@ -61,12 +65,20 @@ impl Wording<'_> {
     const TRUNCATION: Self = Self { noun: "truncation", verb: "truncates" };
 }
 
+/// A call that changes the contents of a file, as far as its effect can be computed.
+#[derive(Clone, Copy)]
+pub(crate) enum Change<'a> {
+    /// The call writes as many of these bytes as it returns. A copy from another file has `None`.
+    Write(Option<&'a [u8]>),
+    /// The call makes the file end where the changed bytes begin.
+    Truncation(Wording<'a>),
+    Other(Wording<'a>),
+}
+
 /// The real files of an execution, and what a crash would do to them.
 pub(crate) struct Files {
     pub(crate) disk: Disk,
     pub(crate) locks: Locks,
-    /// By descriptor: the host of a file, or of a socket of the real kernel. A crash of that host closes the descriptor.
-    pub(crate) owners: BTreeMap<i32, usize>,
     inodes: Inodes,
     pub(crate) mappings: mappings::Mappings,
     /// By host: why a crash cannot be simulated, such as a call that has changed files unseen.
@@ -82,12 +94,6 @@ pub(crate) struct Files {
 pub(crate) unsafe fn resolve((directory, path): At) -> PathBuf {
     let path = Path::new(OsStr::from_bytes(if path.is_null() { &[] } else { CStr::from_ptr(path).to_bytes() }));
     if directory == libc::AT_FDCWD { Path::new(".").join(path) } else { descriptor_path(directory).join(path) }
-}
-
-/// The inode of `fd`, if that is a regular file.
-pub(crate) fn regular_file(fd: i32) -> Option<Inode> {
-    let status = descriptor::status(fd);
-    (status.st_mode & libc::S_IFMT == libc::S_IFREG).then_some((status.st_dev, status.st_ino))
 }
 
 /// The path at which a file is now, if `path` is the [`descriptor_path`] of that file.
@@ -161,9 +167,9 @@ pub(crate) fn narrate_sync(scheduler: &mut Scheduler, path: Option<&Path>) {
 
 impl Files {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let (locks, owners, inodes, mappings, obstacles, full, deferred_crash) = Default::default();
+        let (locks, inodes, mappings, obstacles, full, deferred_crash) = Default::default();
         let disk = Disk::new(settings.follows(Rule::StrictDisk));
-        Self { disk, locks, owners, inodes, mappings, obstacles, full, deferred_crash }
+        Self { disk, locks, inodes, mappings, obstacles, full, deferred_crash }
     }
 
     /// A real node would have its own limit on descriptors.
@@ -190,34 +196,81 @@ impl Files {
         result.map_err(|error| self.obstruct(scheduler, format!("the files of a node cannot be read: {error}"))).ok()
     }
 
-    /// Makes a `call` that may change these `bytes` of the file at `path`, and its length.
+    /// A call changes the contents of a file without being recorded.
+    pub(crate) fn skip_change(&mut self) {
+        self.inodes.forget_contents();
+    }
+
+    /// The length of the regular `file` that is open as `fd`.
+    pub(crate) fn length(&self, kernel: &Kernel, fd: i32, file: Inode) -> i64 {
+        let remembered = self.inodes.remembered_length(file).filter(|_| !kernel.descriptors.are_exposed);
+        remembered.map_or_else(|| descriptor::status(fd).st_size, |length| length as i64)
+    }
+
+    /// Makes a `call` that may change these `bytes` of the file at `path`, and its length. `file` is its inode, if the caller knows that.
     pub(crate) fn change_contents(
         &mut self,
         scheduler: &mut Scheduler,
-        path: &Path,
-        bytes: Range<u64>,
-        wording: Wording<'_>,
+        kernel: &Kernel,
+        (path, file): (&Path, Option<Inode>),
+        (bytes, change): (Range<u64>, Change<'_>),
         call: impl FnOnce() -> i32,
     ) -> i32 {
-        let metadata = self.records(scheduler).then(|| path.metadata().ok()).flatten();
-        let Some(metadata) = metadata.filter(fs::Metadata::is_file) else { return call() };
-        self.change_file(scheduler, (path, (metadata.dev(), metadata.ino())), bytes, Some(wording), call)
+        let look_up = || path.metadata().ok().filter(fs::Metadata::is_file).map(|it| (it.dev(), it.ino()));
+        let Some(file) = self.records(scheduler).then(|| file.or_else(look_up)).flatten() else {
+            self.skip_change();
+            return call();
+        };
+        self.change_file(scheduler, kernel, (path, file), (bytes, change), || call() as isize) as i32
     }
 
-    /// The same for a regular `file` whose changes are recorded, and to which `path` leads. A write has no `wording`.
-    pub(crate) fn change_file<T>(
+    /// The images of some `bytes` of a held `file` before and after a `call`, and the result of that call.
+    fn images(
+        &mut self,
+        kernel: &Kernel,
+        file: std::io::Result<Inode>,
+        (bytes, change): (Range<u64>, Change<'_>),
+        call: impl FnOnce() -> isize,
+    ) -> (std::io::Result<(Inode, Image, Image)>, isize, i32) {
+        let is_mapped = self.mappings.files().any(|mapped| file.as_ref().is_ok_and(|file| *file == mapped));
+        let (inodes, is_private) = (&mut self.inodes, !kernel.descriptors.are_exposed && !is_mapped);
+        let read = if is_private { Inodes::remembered_image } else { Inodes::image };
+        let before = file.and_then(|file| Ok((file, read(inodes, file, bytes.clone())?)));
+        let (result, errno) = (call(), errno());
+        let images = before.and_then(|(file, before)| {
+            let mut after = before.clone();
+            match change {
+                Change::Write(Some(written)) if is_private && result >= 0 => {
+                    after.write(bytes.start, &written[..result as usize]);
+                }
+                Change::Truncation(_) if is_private && result >= 0 => after.truncate(bytes.start),
+                _ => {
+                    inodes.forget_contents();
+                    after = inodes.image(file, bytes)?;
+                }
+            }
+            if is_private {
+                inodes.remember(file, after.clone());
+            }
+            Ok((file, before, after))
+        });
+        (images.inspect_err(|_| inodes.forget_contents()), result, errno)
+    }
+
+    /// As [`Self::change_contents`], for a regular `file` whose changes are recorded, and to which `path` leads.
+    pub(crate) fn change_file(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &Kernel,
         (path, file): (&Path, Inode),
-        bytes: Range<u64>,
-        wording: Option<Wording<'_>>,
-        call: impl FnOnce() -> T,
-    ) -> T {
+        (bytes, change): (Range<u64>, Change<'_>),
+        call: impl FnOnce() -> isize,
+    ) -> isize {
         self.record_stores(scheduler);
-        let inodes = &mut self.inodes;
-        let before = inodes.hold_known(path, file).and_then(|file| Ok((file, inodes.image(file, bytes.clone())?)));
-        let (result, errno) = (call(), errno());
-        let images = before.and_then(|(file, before)| Ok((file, before, self.inodes.image(file, bytes.clone())?)));
+        let held = self.inodes.hold_known(path, file);
+        let (images, result, errno) = self.images(kernel, held, (bytes.clone(), change), call);
+        let wording =
+            if let Change::Truncation(wording) | Change::Other(wording) = change { Some(wording) } else { None };
         if let Some((file, before, after)) = self.or_obstruct(scheduler, images) {
             let (start, length) = (bytes.start, bytes.end.min(after.length).saturating_sub(bytes.start) as usize);
             let mut call = present_call(scheduler, || {
@@ -303,15 +356,6 @@ impl Files {
         inodes.retain(|| disk.inodes().into_iter().chain(mappings.files()).collect());
     }
 
-    /// The running host has opened `fd`, or made it as a copy. If that is a file, a crash of the host closes it.
-    fn owns_file(&mut self, scheduler: &mut Scheduler, fd: i32) {
-        let host = scheduler.me().host;
-        self.owners.remove(&fd);
-        if host != 0 && scheduler.follows(Rule::PowerCuts) && regular_file(fd).is_some() {
-            self.owners.insert(fd, host);
-        }
-    }
-
     /// `open`, once its step is done.
     ///
     /// # Safety
@@ -319,13 +363,17 @@ impl Files {
     pub(crate) unsafe fn open_file(
         &mut self,
         scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
         fault_points: &mut FaultPoints,
         name: At,
         flags: i32,
         call: impl FnOnce() -> i32,
     ) -> i32 {
         if !self.records(scheduler) {
-            return call();
+            if flags & libc::O_TRUNC != 0 {
+                self.skip_change();
+            }
+            return add_opened(scheduler, kernel, call(), flags);
         }
         let (path, creates) = (resolve(name), flags & libc::O_CREAT != 0);
         let is_new = creates && !path.exists();
@@ -336,42 +384,60 @@ impl Files {
         let fd = match flags & libc::O_TRUNC {
             _ if is_new => self.change_names(scheduler, &[name], Wording::CREATION, call),
             0 => call(),
-            _ => self.change_contents(scheduler, &path, WHOLE, Wording::TRUNCATION, call),
+            _ => self.change_contents(
+                scheduler,
+                kernel,
+                (&path, None),
+                (WHOLE, Change::Truncation(Wording::TRUNCATION)),
+                call,
+            ),
         };
-        if fd >= 0 {
-            self.owns_file(scheduler, fd);
-            let is_durable = flags & libc::O_TRUNC != 0 && !scheduler.follows(Rule::PowerCuts);
-            regular_file(fd).filter(|_| is_durable).inspect(|file| self.disk.sync(*file));
-        }
-        fd
-    }
-
-    /// Notes that a new real socket closes when the running node crashes.
-    pub(crate) fn owns_socket(&mut self, scheduler: &mut Scheduler, fd: i32) -> i32 {
-        let host = scheduler.me().host;
-        self.owners.insert(fd, host);
-        fd
-    }
-
-    /// Returns `copy`, which from now on stands for the same as `fd`.
-    pub(crate) fn copied(&mut self, scheduler: &mut Scheduler, fd: i32, copy: i32) -> i32 {
-        match scheduler.kernel.object(fd) {
-            _ if copy < 0 || copy == fd => {}
-            Some(object) => _ = scheduler.kernel_now().open(copy, object),
-            None => {
-                scheduler.kernel_now().close(copy);
-                self.owns_file(scheduler, copy);
+        if let Some(file) = (add_opened(scheduler, kernel, fd, flags) >= 0).then(|| regular_file(kernel, fd)).flatten()
+        {
+            own_file(scheduler, kernel, fd);
+            if is_new {
+                self.inodes.remember_empty(file);
+            }
+            if flags & libc::O_TRUNC != 0 && !scheduler.follows(Rule::PowerCuts) {
+                self.disk.sync(file);
             }
         }
-        copy
+        fd
     }
+}
 
-    /// The sockets and files of `host` close, as those of a process that is killed.
-    pub(crate) fn close_all(&self, scheduler: &mut Scheduler, host: usize) {
-        scheduler.kernel_now().kill(host);
-        for (fd, _) in self.owners.iter().filter(|(_, owner)| **owner == host) {
-            // SAFETY: the descriptor stays open for its owner, as a copy of /dev/null.
-            unsafe { libc::dup2(libc::STDIN_FILENO, *fd) };
-        }
+/// Returns the result `fd` of an `open` with these `flags`, and adds it to the table.
+fn add_opened(scheduler: &mut Scheduler, kernel: &mut KernelDevice, fd: i32, flags: i32) -> i32 {
+    let status = (fd >= 0 && !kernel.descriptors.are_exposed).then(|| descriptor::status(fd));
+    let kind = match status.map(|it| (it.st_mode & libc::S_IFMT, (it.st_dev, it.st_ino))) {
+        Some((libc::S_IFREG, inode)) => FdKind::File(inode),
+        Some((libc::S_IFDIR, inode)) => FdKind::Directory(inode),
+        _ => FdKind::Unknown,
+    };
+    kernel.as_it_is(scheduler).open(fd, kind, flags)
+}
+
+/// The running host has opened `fd`, or made it as a copy. If that is a file, a crash of the host closes it.
+pub(crate) fn own_file(scheduler: &mut Scheduler, kernel: &mut KernelDevice, fd: i32) {
+    if scheduler.me().host != 0 && scheduler.follows(Rule::PowerCuts) && regular_file(kernel, fd).is_some() {
+        kernel.table().entry(fd).into_iter().for_each(|it| it.owner = Some(scheduler.me().host));
+    }
+}
+
+/// Returns `fd`, which is a new real socket or an error. A crash of the running node closes that socket.
+pub(crate) fn own_socket(scheduler: &mut Scheduler, kernel: &mut KernelDevice, fd: i32) -> i32 {
+    kernel.as_it_is(scheduler).open(fd, FdKind::Unknown, 0);
+    kernel.table().get_mut(fd).into_iter().for_each(|it| it.owner = Some(scheduler.me().host));
+    fd
+}
+
+/// The sockets and files of `host` close, as those of a process that is killed.
+pub(crate) fn close_all(scheduler: &mut Scheduler, kernel: &mut KernelDevice, host: usize) {
+    kernel.now(scheduler).kill(host);
+    let owned = kernel.descriptors.iter().filter(|(_, descriptor)| descriptor.owner == Some(host));
+    for fd in owned.map(|(fd, _)| fd).collect::<Vec<_>>() {
+        // SAFETY: the descriptor stays open for its owner, as a copy of /dev/null.
+        unsafe { libc::dup2(libc::STDIN_FILENO, fd) };
+        kernel.table().kill(fd, libc::S_IFCHR);
     }
 }

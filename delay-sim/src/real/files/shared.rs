@@ -1,7 +1,7 @@
 //! The state of the open descriptors, which all forks of a started cluster share (`server/start.rs`).
 
 use super::Files;
-use crate::{devices::disk::Inode, real::descriptor};
+use crate::{devices::disk::Inode, kernel::descriptors::Descriptors, real::descriptor};
 use std::{collections::BTreeSet, fs, mem};
 
 /// An open descriptor as it was at the start.
@@ -28,11 +28,13 @@ fn descriptor_table_size() -> Option<i32> {
 
 impl SharedDescriptors {
     /// Returns `None` if a fork could not restore them: the program has a file without a name, or a lock on a range.
-    pub(crate) fn read(files: &Files) -> Option<Self> {
+    pub(crate) fn read(files: &Files, table: &Descriptors) -> Option<Self> {
         let mut in_use: BTreeSet<Inode> = files.disk.inodes().into_iter().chain(files.mappings.files()).collect();
         let (mut saved, own) = (Vec::new(), files.inodes.descriptors());
-        for fd in (0..descriptor_table_size()?).filter(|fd| !own.contains(fd)) {
-            let flags = descriptor::flags(fd);
+        for fd in (0..descriptor_table_size()?)
+            .filter(|fd| !own.contains(fd) && !table.is_placeholder(*fd) && !table.is_reserved(*fd))
+        {
+            let flags = descriptor::real_flags(fd);
             if flags < 0 {
                 continue;
             }
@@ -42,8 +44,9 @@ impl SharedDescriptors {
                 return None;
             }
             in_use.extend(is_file.then_some((status.st_dev, status.st_ino)));
-            let offset = is_file.then(|| descriptor::position(fd));
-            saved.push(Saved { fd, flags, offset, lock: files.locks.flock_operation(fd)? });
+            let offset = is_file.then(|| descriptor::real_position(fd));
+            let lock = table.get(fd).and_then(|it| it.lock).map_or(Some(libc::LOCK_UN), |lock| lock.operation)?;
+            saved.push(Saved { fd, flags, offset, lock });
         }
         Some(Self { saved, in_use })
     }

@@ -71,7 +71,7 @@ impl Outside {
         }
         devices.children.end_lateness_of_children();
         if !stopped.is_empty() {
-            self.deliver(scheduler);
+            self.deliver(scheduler, &mut devices.kernel);
         }
         !stopped.is_empty()
     }

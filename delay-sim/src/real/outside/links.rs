@@ -6,7 +6,7 @@ use super::Outside;
 use crate::{
     access::Address,
     devices::Devices,
-    kernel::{Endpoint, Object, Socket},
+    kernel::{Endpoint, Object, Socket, descriptors::FdKind},
     machine::{
         errno::{checked, errno},
         real_time::{self, Mark},
@@ -222,7 +222,7 @@ impl Outside {
             }
         }
         let is_own_port =
-            matches!(address, Address::Tcp(it) if address.is_local() && scheduler.kernel.was_bound(it.port()));
+            matches!(address, Address::Tcp(it) if address.is_local() && devices.kernel.was_bound(it.port()));
         if is_own_port || !self.access.allowed.iter().any(|allowed| allowed.includes(address)) {
             return None;
         }
@@ -251,10 +251,10 @@ impl Outside {
         to: Endpoint,
         link: Link,
     ) -> Result<(), i32> {
-        let connection = devices.servers.add_connection(scheduler, socket, to)?;
+        let connection = devices.servers.add_connection(scheduler, &mut devices.kernel, socket, to)?;
         self.links.push(link);
         self.settle(scheduler, devices, connection, None);
-        self.deliver(scheduler);
+        self.deliver(scheduler, &mut devices.kernel);
         Ok(())
     }
 
@@ -270,7 +270,7 @@ impl Outside {
         to: *const sockaddr,
         size: u32,
     ) -> Option<Result<(), i32>> {
-        let (kernel, host) = (&scheduler.kernel, scheduler.kernel.sockets[socket].host);
+        let (kernel, host) = (&devices.kernel, devices.kernel.sockets[socket].host);
         let peer = Endpoint::destination(host, address::read(to)?);
         let is_simulated = devices.hosts.route(host, peer.address.ip()).is_some() && !peer.address.ip().is_loopback();
         if is_simulated || !kernel.sockets[socket].is_fresh() || kernel.has_listener(peer) {
@@ -295,7 +295,7 @@ impl Outside {
         to: *const sockaddr,
         size: u32,
     ) -> Result<(), i32> {
-        let (address, is_stream) = (Address::unix(name), descriptor::is_stream(fd));
+        let (address, is_stream) = (Address::unix(name), descriptor::is_stream(&devices.kernel, fd));
         let Some(link) = is_stream.then(|| self.link(scheduler, devices, &address, to, size)).flatten() else {
             // Nobody else listens in the test's temporary directory.
             if is_stream && !name.starts_with(&*env::temp_dir().to_string_lossy()) {
@@ -304,8 +304,10 @@ impl Outside {
             return Err(if identity(name).is_some() { libc::ECONNREFUSED } else { libc::ENOENT });
         };
         let (link, host) = (link?, scheduler.me().host);
-        let socket = scheduler.kernel.add_socket(Socket::new(host, Ipv4Addr::UNSPECIFIED.into(), true));
-        scheduler.kernel.open(fd, Object::Socket(socket));
+        let socket =
+            devices.kernel.as_it_is(scheduler).add_socket(Socket::new(host, Ipv4Addr::UNSPECIFIED.into(), true));
+        let flags = descriptor::real_flags(fd) | libc::O_CLOEXEC;
+        devices.kernel.as_it_is(scheduler).open(fd, FdKind::Simulated(Object::Socket(socket)), flags);
         self.relay(scheduler, devices, socket, Endpoint::destination(host, (Ipv4Addr::LOCALHOST, 0).into()), link)
     }
 

@@ -15,14 +15,15 @@ pub(crate) mod children;
 mod leftovers;
 mod links;
 
-use super::{descriptor::simulated_events_of, driver, quiet_epolls::QuietEpolls};
+use super::{descriptor::simulated_events_of, driver, placeholders, quiet_epolls::QuietEpolls};
 use crate::{
     access::Access,
     devices::{
         Devices,
+        kernel::KernelDevice,
         servers::{Delivery, Servers},
     },
-    kernel::{ERR, HUP, Object},
+    kernel::{ERR, HUP, Object, descriptors::FdKind},
     machine::{
         errno::{errno, set_errno},
         real_time::{self, Mark},
@@ -278,16 +279,16 @@ impl Outside {
 
     /// Has a server work on the next request, and lets the program see the answers. Returns whether anything has happened.
     pub(crate) fn serve(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) -> bool {
-        let (errno, delivery) = (errno(), devices.servers.next_delivery(scheduler, &devices.race));
+        let (errno, delivery) = (errno(), devices.servers.next_delivery(scheduler, &mut devices.kernel, &devices.race));
         let is_served = delivery.is_some();
         if let Some(delivery) = delivery {
             self.forward(scheduler, devices, &delivery);
             self.settle(scheduler, devices, delivery.connection, Some(&delivery));
             devices.servers.after_delivery(scheduler, &mut devices.race, delivery);
         }
-        let has_news = devices.servers.pass_on_answers(scheduler);
+        let has_news = devices.servers.pass_on_answers(scheduler, &mut devices.kernel);
         if has_news {
-            self.deliver(scheduler);
+            self.deliver(scheduler, &mut devices.kernel);
         }
         set_errno(errno);
         is_served || has_news
@@ -304,7 +305,7 @@ impl Outside {
 
     /// Sends what the program has written just before it exits.
     pub(crate) fn send_last_requests(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
-        for delivery in devices.servers.last_deliveries(scheduler, &devices.race) {
+        for delivery in devices.servers.last_deliveries(scheduler, &mut devices.kernel, &devices.race) {
             self.forward(scheduler, devices, &delivery);
         }
     }
@@ -353,7 +354,7 @@ impl Outside {
                 self.settle(scheduler, devices, self.links.len() - 1, None);
                 return true;
             }
-            if self.has_started_child && self.deliver(scheduler) {
+            if self.has_started_child && self.deliver(scheduler, &mut devices.kernel) {
                 pass_real_time(scheduler, real_time::since(start));
                 (self.silence, self.has_awaited_child) = (Duration::ZERO, true);
                 return true;
@@ -377,34 +378,45 @@ impl Outside {
     }
 
     /// Wakes those whose descriptors are ready, or whose children have ended. Returns whether there were any.
-    pub(crate) fn deliver(&mut self, scheduler: &mut Scheduler) -> bool {
+    pub(crate) fn deliver(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice) -> bool {
         self.quiet_epolls.clear();
-        self.deliver_simulated(scheduler)
+        self.deliver_simulated(scheduler, kernel)
     }
 
     /// The same when all processes wait, or after a call on a file. Either can change a real descriptor that is in use.
-    pub(crate) fn deliver_rechecking(&mut self, scheduler: &mut Scheduler) -> bool {
+    pub(crate) fn deliver_rechecking(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice) -> bool {
         if self.has_started_child {
             self.quiet_epolls.note_real_use();
         }
         self.quiet_epolls.clear_if_in_use();
-        self.deliver_simulated(scheduler)
+        self.deliver_simulated(scheduler, kernel)
     }
 
     /// Passes on the result of such a call.
-    pub(crate) fn delivered_rechecking<T>(&mut self, scheduler: &mut Scheduler, result: T) -> T {
-        self.deliver_rechecking(scheduler);
+    pub(crate) fn delivered_rechecking<T>(
+        &mut self,
+        scheduler: &mut Scheduler,
+        kernel: &mut KernelDevice,
+        result: T,
+    ) -> T {
+        self.deliver_rechecking(scheduler, kernel);
         result
     }
 
     /// The same after an event that has changed no real descriptor.
-    pub(crate) fn deliver_simulated(&mut self, scheduler: &mut Scheduler) -> bool {
+    pub(crate) fn deliver_simulated(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice) -> bool {
         let errno = errno();
-        scheduler.kernel_now();
+        let needs_real_epolls = self.quiet_epolls.has_real_use() && mem::take(&mut self.quiet_epolls.has_unreal_watch);
+        let mut present = kernel.now(scheduler);
+        if needs_real_epolls {
+            // This fails only if the process has no free descriptor, and the program's own calls then fail too.
+            _ = placeholders::make_all_real(&mut present, |kind| matches!(kind, FdKind::Simulated(Object::Epoll(_))));
+        }
+        drop(present);
         self.settle_children();
         let awaited = scheduler.waits().flat_map(|wait| if let Wait::Io(fds) = wait { &fds[..] } else { &[] });
-        let is_quiet = self.quiet_epolls.are_quiet(scheduler, awaited);
-        let woken = scheduler.wake_by_kernel(usize::MAX, |kernel, wait| match wait {
+        let is_quiet = self.quiet_epolls.are_quiet(scheduler, kernel, awaited);
+        let woken = scheduler.wake(usize::MAX, |wait| match wait {
             Wait::Io(fds) if is_quiet => fds.iter().any(|&(fd, events)| simulated_events_of(kernel, fd, events) != 0),
             Wait::Io(fds) => self.quiet_epolls.is_any_ready(kernel, fds),
             Wait::Socket(socket, events) => kernel.events(Object::Socket(*socket)) & (events | ERR | HUP) != 0,

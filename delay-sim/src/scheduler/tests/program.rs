@@ -86,7 +86,6 @@ pub(crate) fn start(schedule: Schedule) -> Scheduler {
 /// Begins the next turn, if there will ever be one.
 pub(crate) fn switch(scheduler: &mut Scheduler) -> Option<usize> {
     loop {
-        scheduler.kernel_now();
         let next = scheduler.next(|scheduler| scheduler.queue.pop());
         if next.is_some() || !scheduler.idle() {
             return next;

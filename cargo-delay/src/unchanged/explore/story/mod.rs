@@ -4,6 +4,7 @@ mod calls;
 mod causes;
 mod contention;
 mod disk;
+mod failure;
 mod futures;
 mod handlers;
 mod holders;
