@@ -134,6 +134,7 @@ impl Account<'_> {
             Check::Faults => self.faults(&mut row),
             Check::CrashPoints => {
                 let is_asked = requested.faults.iter().any(|&(fault, most)| fault == Fault::Crash && most > 0);
+                let is_asked = is_asked && !driver.faults.is_forbidden(Fault::Crash);
                 row.cause_if_undone = is_asked.then(|| NOTHING_CAN_CRASH.to_owned());
                 row.done = first.has(Fact::MayCrash).into();
             }

@@ -16,7 +16,9 @@ fn remedy(fault: Fault) -> &'static str {
         Fault::Partition | Fault::PartialPartition => {
             "to be cut off, a server has to run on a `Node` of its own; with `Node::share_loopback` it keeps its address"
         }
-        Fault::Crash => "to crash, code has to send or write files on a `Node`, or run in `crash_test`",
+        Fault::Crash => {
+            "to crash, code has to send or write files on a `Node` after the call of `faults`, or run in `crash_test`"
+        }
         Fault::Pause => "`pause` needs a server on a `Node`, and the search for the risk `outages`",
         Fault::IoError => "`io-error` needs calls on files",
     }
@@ -43,7 +45,8 @@ impl FaultCounts {
 
     /// Names the allowed kinds that have applied nowhere.
     pub(crate) fn inert(&self) -> Option<String> {
-        let names: Vec<_> = self.0.values().filter(|it| !it.applies).map(|it| format!("`{}`", it.fault)).collect();
+        let names: Vec<_> =
+            self.0.values().filter(|it| !it.applies && it.most > 0).map(|it| format!("`{}`", it.fault)).collect();
         (!names.is_empty()).then(|| format!("{} applied nowhere", names.join(" and ")))
     }
 
@@ -55,10 +58,29 @@ impl FaultCounts {
         })
     }
 
+    /// Whether the test's own call of `faults` allows no `fault` at all.
+    pub(crate) fn is_forbidden(&self, fault: Fault) -> bool {
+        self.0.get(&fault).is_some_and(|it| it.most == 0)
+    }
+
     /// Names the inert kinds with a remedy, if none of the kinds in the test's own calls of `faults` has applied.
     pub(crate) fn doubt(&self) -> Option<String> {
-        let own = || self.0.values().filter(|it| it.is_own);
+        let own = || self.0.values().filter(|it| it.is_own && it.most > 0);
         let first = own().next().filter(|_| own().all(|it| !it.applies))?;
         Some(format!("{}: {}", self.inert()?, remedy(first.fault)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_that_allows_no_crash_overrides_the_flag_and_is_not_in_doubt() {
+        let own = AllowedFault { fault: Fault::Crash, is_own: true, most: 0, applies: false, injected: 0 };
+        let counts = FaultCounts([(Fault::Crash, own)].into());
+        let notes: Vec<_> = counts.overridden(&"tokio rr crash=1".parse().unwrap()).collect();
+        assert_eq!(notes, ["`crash=1` was ignored, because the test's own call of `faults` allows 0"]);
+        assert_eq!((counts.is_forbidden(Fault::Crash), counts.inert(), counts.doubt()), (true, None, None));
     }
 }

@@ -184,7 +184,9 @@ fn crash_points() {
 fn children() {
     set_up();
     let file = std::env::temp_dir().join("ready");
-    let mut child = Command::new("touch").arg(&file).spawn().unwrap();
+    // A child is delayed by a signal just after its start. The loop keeps the child from being faster than that signal.
+    let script = "i=0; while [ $i -lt 20000 ]; do i=$((i + 1)); done; : > $0";
+    let mut child = Command::new("sh").args(["-c", script]).arg(&file).spawn().unwrap();
     let is_ready = file.exists();
     child.wait().unwrap();
     assert!(is_ready);

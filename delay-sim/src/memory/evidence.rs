@@ -61,13 +61,13 @@ fn shown(value: u128) -> String {
 #[derive(Clone, Copy)]
 enum Weak {
     Store(usize),
-    /// The second number is the thread, whose next acquire fence makes up for the load's ordering.
+    /// A load that does not acquire, and the loading thread. A later acquire fence of that thread repairs the load.
     Load(usize, u32),
 }
 
 /// A chain of atomic stores and loads from the culprit to some thread.
 struct Chain {
-    /// From this moment on, that thread would be ordered after the culprit if the `weak` operations were stronger.
+    /// A thread and a time in it. If the `weak` operations were stronger, that thread would from then on be ordered after the access under study.
     reader: Moment,
     weak: Vec<Weak>,
 }
@@ -81,8 +81,9 @@ pub(super) struct Evidence {
     /// For each word whose newest store continues a chain from the culprit, the weak operations of that chain.
     carriers: Table<usize, Vec<Weak>>,
     chains: Vec<Chain>,
-    /// For each thread, the index of the witness of its latest store, and the number of witnesses at its latest `SeqCst` fence.
+    /// For each thread, the index of the record of its latest store.
     stores: Table<usize, usize>,
+    /// For each thread, how many records there were at its latest `SeqCst` fence.
     fences: Table<usize, usize>,
     /// The stores that are shown as missed, each with the process that has missed it.
     missed: BTreeSet<(usize, usize)>,
@@ -144,7 +145,7 @@ impl Evidence {
         self.culprit.is_some() && self.watched.epoch != 0
     }
 
-    /// The weak operations of the chain that reaches a thread with this `clock` and needs the fewest changes.
+    /// Of the chains that reach a thread with this `clock`, the one with the fewest orderings to strengthen.
     fn best_chain(&self, clock: &Clock) -> Option<&Chain> {
         self.chains.iter().filter(|chain| clock.covers(chain.reader)).min_by_key(|chain| chain.weak.len())
     }
@@ -188,7 +189,7 @@ impl Evidence {
         }
     }
 
-    /// Adds the weak operations of the best chain to a thread with this `clock` to the events. Returns whether there is a chain.
+    /// Reports each weak operation of the best chain for this `clock` as an event. Returns whether there is a chain.
     fn show_chain(&self, scheduler: &mut Scheduler, clock: &Clock) -> bool {
         let chain = self.best_chain(clock);
         for weak in chain.iter().flat_map(|chain| &chain.weak) {

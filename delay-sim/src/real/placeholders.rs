@@ -61,7 +61,7 @@ pub(crate) fn open(kernel: &mut Kernel, object: Object, flags: i32, may_be_place
 
 /// A new real object in the state of the simulated one, which has this `kind`. The `flags` are as for [`open`].
 fn create_real(kernel: &Kernel, kind: FdKind, flags: i32) -> Result<OwnedFd, i32> {
-    // SAFETY: each descriptor is new, and the calls read only locals and the bytes of an option.
+    // SAFETY: each descriptor is new, and the calls read only locals and the stored values of socket options.
     unsafe {
         let own = |fd: i32| checked(fd as isize).map(|_| OwnedFd::from_raw_fd(fd));
         match kind {

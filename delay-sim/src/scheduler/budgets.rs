@@ -77,7 +77,7 @@ impl Budgets {
     /// The test sets a budget itself.
     pub(crate) fn set(&mut self, fault: Fault, most: u32) {
         self.left.insert(fault, most);
-        if most > 0 {
+        if most > 0 || self.allowed.contains_key(&fault) {
             let (is_own, largest) = self.allowed.entry(fault).or_default();
             (*is_own, *largest) = (true, if *is_own { most.max(*largest) } else { most });
         }

@@ -96,7 +96,7 @@ impl Lookahead {
         workers.add(command, scratch).map(|()| workers.cores.push(core))
     }
 
-    /// Orders the `upcoming` schedules, if a core is idle. `command` starts the test binary in the simulator, and `scratch` is the
+    /// Hands the `upcoming` schedules to idle cores. `command` starts the test binary in the simulator, and `scratch` is the
     /// temporary directory of the run. All processes of the test together may have this much `memory`.
     pub(super) fn begin(
         &mut self,

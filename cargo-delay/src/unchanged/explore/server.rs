@@ -43,7 +43,7 @@ const PROGRESS_EVERY_MS: u64 = 200;
 
 /// The test binary, stopped before its `main`.
 pub(super) struct Server {
-    /// The ordinary build and the fast build by their paths, each from its first schedule on.
+    /// A process for each build of the test, by the path of its binary. Each process starts with its first schedule.
     processes: HashMap<PathBuf, (Process, Connection)>,
     /// The fast build, if there is one that is up to date.
     pub(super) fast_build: Option<PathBuf>,
@@ -135,7 +135,8 @@ impl Server {
         )
     }
 
-    /// Runs a `schedule` while no other test changes the user's files. Repeats the schedule until it has the files that it needs.
+    /// Runs a `schedule` while no other test changes the user's files. If the schedule asks for a private copy or for real files, provides
+    /// those and runs the schedule again.
     fn execute(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
         let (binary, limits) = self.way(schedule, limits, allowed);
         let ahead = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits));

@@ -317,7 +317,9 @@ impl Outside {
         let (is_late, is_stuck) = (scheduler.late_process().is_some(), jump == u64::MAX);
         let is_expected = self.activity.has_children || open.clone().any(|it| connections[it].is_awaited || is_stuck);
         let is_unwatched = open.clone().any(|it| !self.is_watched(devices, it) && connections[it].may_be_notified());
-        let is_paced = pace == Pace::All || pace == Pace::Sleeps && !is_late;
+        // An incident's children have all ended during the set-up, so no outside clock is left to wait for.
+        let is_alone = scheduler.is_incident && !self.activity.has_children && self.links.is_empty();
+        let is_paced = !is_alone && (pace == Pace::All || pace == Pace::Sleeps && !is_late);
         match is_expected {
             // A wait that ends by itself is no deadlock, however long it takes.
             true if is_stuck && (!self.timed_requests(devices).is_empty() || self.activity.has_sleeping_child()) => {
