@@ -9,6 +9,7 @@ pub mod code_map;
 pub mod constants;
 pub mod files;
 pub mod hooks;
+pub mod loading;
 pub mod names;
 pub mod own_code;
 pub mod sometimes;

@@ -1,9 +1,15 @@
-//! Turns addresses of the test binary into source lines and functions.
+//! Turns addresses of the test binary and of its programs into source lines and functions.
 
 use crate::code_map;
 use delay_formats::site::is_std_file;
-use delay_sim::wire::{CODE_BYTES, Code, Site};
-use std::{cell::RefCell, collections::HashMap, fs, io, path::Path, rc::Rc};
+use delay_sim::wire::{CODE_BYTES, Code, Site, executable::Executable};
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::HashMap,
+    fs, io,
+    path::{Path, PathBuf},
+    rc::Rc,
+};
 
 /// A return address, and what the binary says about it.
 #[derive(Debug)]
@@ -42,37 +48,92 @@ fn package_of(line: &str) -> &str {
     line.rsplit_once("/src/").map_or("", |(package, _)| package)
 }
 
+/// The test binary, or one of the workspace's executables.
+struct Binary {
+    first_site: u32,
+    path: PathBuf,
+    map_path: PathBuf,
+    /// The debug information and the [`Code`] of each part, once an address has needed them.
+    contents: OnceCell<Option<(addr2line::Loader, Vec<u8>)>>,
+}
+
+impl Binary {
+    fn read(&self) -> io::Result<(addr2line::Loader, Vec<u8>)> {
+        let loader = addr2line::Loader::new(&self.path).map_err(|error| io::Error::other(error.to_string()))?;
+        Ok((loader, fs::read(&self.map_path)?))
+    }
+}
+
+/// An address within one binary.
+struct Located<'a> {
+    loader: &'a addr2line::Loader,
+    address: u64,
+    code: Code,
+}
+
+impl Located<'_> {
+    fn position(&self, address: u64) -> (u32, u32) {
+        let place = self.loader.find_location(address).ok().flatten();
+        place.map_or((0, 0), |place| (place.line.unwrap_or(0), place.column.unwrap_or(0)))
+    }
+
+    fn start_of_function(&self) -> Option<u64> {
+        Some(self.loader.find_symbol_info(self.address)?.address())
+    }
+}
+
 /// Source lines and functions by address.
 #[expect(missing_debug_implementations, reason = "the loader does not implement `Debug`")]
 pub struct Names {
-    loader: addr2line::Loader,
+    /// In the order of their sites.
+    binaries: Vec<Binary>,
     pub root: String,
     /// Reports also show the lines in the dependencies of dependencies.
     pub is_verbose: bool,
-    /// The [`Code`] of each part of the binary.
-    map: Vec<u8>,
+
     frames: RefCell<HashMap<u32, Rc<Frame>>>,
     /// The whole path of each file that a line has named.
     paths: RefCell<HashMap<String, String>>,
 }
 
 impl Names {
-    /// Reads a `binary` and the file with its code `map`. Paths are shown relative to the workspace's `root`.
-    pub fn read(binary: &Path, map: &Path, root: &str, is_verbose: bool) -> io::Result<Self> {
-        let loader = addr2line::Loader::new(binary).map_err(|error| io::Error::other(error.to_string()))?;
+    /// Reads a test `binary` and the file with its code `map`. Paths are shown relative to the workspace's `root`.
+    pub fn read(
+        binary: &Path,
+        map: &Path,
+        executables: &[Executable],
+        root: &str,
+        is_verbose: bool,
+    ) -> io::Result<Self> {
+        let new = |first_site, path, map_path| Binary { first_site, path, map_path, contents: OnceCell::new() };
+        let mut binaries = vec![new(0, binary.to_owned(), map.to_owned())];
+        binaries[0].contents = Some(binaries[0].read()?).into();
+        for it in executables.iter().filter(|it| it.obstacle.is_none()) {
+            binaries.push(new(it.origin.first_site, it.file(Executable::IMAGE), it.file(Executable::CODE_MAP)));
+        }
         let (frames, paths) = Default::default();
-        Ok(Self { loader, root: root.to_owned(), is_verbose, map: fs::read(map)?, frames, paths })
+        Ok(Self { binaries, root: root.to_owned(), is_verbose, frames, paths })
+    }
+
+    fn locate(&self, address: u32) -> Option<Located<'_>> {
+        let binary = self.binaries.iter().rfind(|binary| binary.first_site <= address)?;
+        let (loader, map) = binary.contents.get_or_init(|| binary.read().ok()).as_ref()?;
+        let address = address - binary.first_site;
+        let code = map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::of(*code));
+        Some(Located { loader, address: address.into(), code })
     }
 
     pub fn frame(&self, address: u32) -> Rc<Frame> {
         let read = || {
-            let code = self.map.get(address as usize / CODE_BYTES).map_or(Code::Glue, |code| Code::of(*code));
+            let located = self.locate(address);
+            let code = located.as_ref().map_or(Code::Glue, |it| it.code);
             let symbol = self.symbol(address);
             // The lines of other frames are never shown, and finding a line takes time.
             let innermost = (code >= Code::Crate).then(|| self.line(address)).flatten().map(|(line, _)| line);
             let line = innermost.as_ref().and_then(|_| self.line_in_own_package(address)).or(innermost.clone());
             let inlined_line = innermost.filter(|innermost| Some(innermost) != line.as_ref());
-            let position = if matches!(code, Code::Own | Code::Drop) { self.position(address.into()) } else { (0, 0) };
+            let position =
+                located.filter(|_| matches!(code, Code::Own | Code::Drop)).map_or((0, 0), |it| it.position(it.address));
             Rc::new(Frame { address, code, symbol, line, inlined_line, position })
         };
         Rc::clone(self.frames.borrow_mut().entry(address).or_insert_with(read))
@@ -80,23 +141,23 @@ impl Names {
 
     /// The full name of the function at `address`.
     pub fn symbol(&self, address: u32) -> String {
-        code_map::demangle(self.loader.find_symbol(address.into()).unwrap_or_default())
+        code_map::demangle(self.mangled_symbol(address).unwrap_or_default())
     }
 
-    fn position(&self, address: u64) -> (u32, u32) {
-        let place = self.loader.find_location(address).ok().flatten();
-        place.map_or((0, 0), |place| (place.line.unwrap_or(0), place.column.unwrap_or(0)))
+    fn mangled_symbol(&self, address: u32) -> Option<&str> {
+        self.locate(address).and_then(|it| it.loader.find_symbol(it.address))
     }
 
     /// Whether `frame` is at the beginning of the line with which its function begins.
     pub fn is_at_start(&self, frame: &Frame) -> bool {
-        let start = self.loader.find_symbol_info(frame.address.into()).map(|symbol| self.position(symbol.address()).0);
+        let start = self.locate(frame.address).and_then(|it| Some(it.position(it.start_of_function()?).0));
         start == Some(frame.position.0) && frame.position.1 <= 1
     }
 
     /// The innermost line that is not inlined from std or tokio, and the function that is inlined there.
     fn line(&self, address: u32) -> Option<(String, Option<String>)> {
-        let (mut frames, mut inlined) = (self.loader.find_frames(address.into()).ok().filter(|_| address != 0)?, None);
+        let located @ Located { loader, address, .. } = self.locate(address).filter(|_| address != 0)?;
+        let (mut frames, mut inlined) = (loader.find_frames(address).ok()?, None);
         while let Some(frame) = frames.next().ok()? {
             if let Some(line) = frame.location.and_then(|place| self.shown(&place)) {
                 return Some((line, inlined));
@@ -104,14 +165,14 @@ impl Names {
             inlined = frame.function.and_then(|function| Some(function.raw_name().ok()?.into_owned()));
         }
         // In a macro such as `select!`: the nearest line of the same function.
-        let start = self.loader.find_symbol_info(address.into())?.address();
-        let rows = self.loader.find_location_range(start, address.into()).ok()?;
+        let rows = loader.find_location_range(located.start_of_function()?, address).ok()?;
         rows.filter_map(|(_, _, place)| self.shown(&place)).last().map(|line| (line, None))
     }
 
     /// The innermost line that is in the package of the function itself.
     fn line_in_own_package(&self, address: u32) -> Option<String> {
-        let (mut frames, mut lines) = (self.loader.find_frames(address.into()).ok()?, Vec::new());
+        let Located { loader, address, .. } = self.locate(address)?;
+        let (mut frames, mut lines) = (loader.find_frames(address).ok()?, Vec::new());
         while let Some(frame) = frames.next().ok()? {
             lines.extend(frame.location.and_then(|place| self.shown(&place)));
         }
@@ -144,7 +205,7 @@ impl Names {
     }
 
     pub fn operation(&self, site: Site) -> String {
-        let symbol = self.loader.find_symbol(site.callee.into()).filter(|_| site.callee != 0).map(str::to_owned);
+        let symbol = self.mangled_symbol(site.callee).filter(|_| site.callee != 0).map(str::to_owned);
         let name =
             symbol.or_else(|| self.line(site.caller)?.1).map(|name| code_map::short_name(&code_map::demangle(&name)));
         name.map_or("an atomic operation".to_owned(), |name| name.trim_start_matches(':').to_owned())

@@ -10,10 +10,13 @@ use crate::{
 };
 use Remark::{Claim, Detail, Note, Open};
 use delay_formats::numbers::{count, grouped};
-use delay_sim::wire::{Fact, Fault, Switch};
+use delay_sim::wire::{Fact, Fault, Switch, executable::IS_KEPT_REAL};
 
 /// A cluster that runs out of time with fewer incidents than this is `OPEN`.
 const INCIDENTS_MIN: u64 = 20;
+
+/// The note about real child processes gives at most this many reasons.
+const REASONS_MAX: usize = 3;
 
 const SLEEPS_TOO_LONG: &str =
     "it sleeps for too long to be run in real time, which is the time of its server or child process (see --budget)";
@@ -164,7 +167,7 @@ impl Account<'_> {
                 row.add(Detail, races.claims.iter().chain(&races.lines));
                 row.add(Open, &races.doubts);
             }
-            Check::Children => row.add(Note, first.has(Fact::HasChildren).then_some(CHILDREN)),
+            Check::Children => row.add(Note, self.real_children()),
             Check::Conditions => {
                 let is_exhausted = survey.searches().all(|searched| searched.sampler.is_exhausted());
                 let option = format!(" (see {})", driver.budget.limiting_option());
@@ -174,6 +177,18 @@ impl Account<'_> {
             }
         }
         row
+    }
+
+    /// Says that child processes were not explored, and why.
+    fn real_children(self) -> Option<String> {
+        let Survey { first, requested, .. } = self.survey;
+        let fallback = self.driver.outside.real_children.as_deref();
+        let reasons = first.items(Fact::HasChildren).filter(|why| fallback.is_none() || !why.ends_with(IS_KEPT_REAL));
+        let reasons: Vec<&str> = fallback.into_iter().chain(reasons).take(REASONS_MAX).collect();
+        let memory = if requested.checks_memory() { ", nor was their memory checked" } else { "" };
+        let reasons =
+            if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ").replace("\\'", "'")) };
+        first.has(Fact::HasChildren).then(|| format!("{CHILDREN}{memory}{reasons}"))
     }
 
     fn baseline(self, row: &mut Row) {
@@ -332,6 +347,7 @@ fn faults_tried(searched: &Searched) -> Option<String> {
     let points = format!("{} of {}", grouped(*tried_crash_points), count(*crash_points, "crash point"));
     let text = |(fault, tried): (&Fault, &u64)| match fault {
         Fault::Crash => format!("{} at {points}", count(*tried, "crash state")),
+        Fault::Kill => count(*tried, "kill"),
         _ => count(*tried, "I/O error"),
     };
     let counts: Vec<String> = faults.iter().map(text).collect();

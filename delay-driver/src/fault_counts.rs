@@ -21,6 +21,7 @@ fn remedy(fault: Fault) -> &'static str {
         }
         Fault::Pause => "`pause` needs a server on a `Node`, and the search for the risk `outages`",
         Fault::IoError => "`io-error` needs calls on files",
+        Fault::Kill => "`kill` needs a simulated child process that uses files",
     }
 }
 

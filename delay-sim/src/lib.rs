@@ -41,6 +41,8 @@ mod calls;
 #[cfg(all(feature = "simulator", target_os = "linux"))]
 mod hooks;
 #[cfg(all(feature = "simulator", target_os = "linux"))]
+mod loader;
+#[cfg(all(feature = "simulator", target_os = "linux"))]
 mod machine;
 #[cfg(all(feature = "simulator", target_os = "linux"))]
 mod real;

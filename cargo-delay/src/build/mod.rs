@@ -107,7 +107,7 @@ pub(crate) struct Products {
     pub(crate) libraries: BTreeMap<String, bool>,
     tests: Vec<Artifact>,
     /// Package and path of each program, for `CARGO_BIN_EXE_*`.
-    programs: Vec<Artifact>,
+    pub(crate) programs: Vec<Artifact>,
     /// Of packages with a build script: its variables, and `OUT_DIR`.
     script_variables: BTreeMap<String, Vec<(String, OsString)>>,
     /// Directories of native and dynamic libraries.

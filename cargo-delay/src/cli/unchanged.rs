@@ -38,7 +38,7 @@ pub(crate) struct UnchangedArgs {
     #[arg(long, value_enum)]
     pub(crate) time: Option<Time>,
     /// Allow this many faults in one schedule, such as drop=1,crash=1. The other kinds are duplicate, partition,
-    /// partial-partition, pause and io-error.
+    /// partial-partition, pause, io-error and kill.
     #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
     pub(crate) faults: Vec<(Fault, u32)>,
     /// The time that all tests share, after the build [default: 5m; with --budget, --samples or --race-requests, no limit].

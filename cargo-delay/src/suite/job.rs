@@ -29,6 +29,8 @@ pub(crate) struct Job {
     /// What cargo starts the binary with, if anything.
     pub(crate) runner: Vec<String>,
     pub(crate) map: PathBuf,
+    /// The file that lists the workspace's executables, if the build has any.
+    pub(crate) executables: Option<PathBuf>,
     /// Of the workspace.
     pub(crate) root: String,
     pub(crate) traces: PathBuf,

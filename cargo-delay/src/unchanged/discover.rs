@@ -1,6 +1,9 @@
 //! Lists the tests of instrumented binaries. Whether a test has threads or tasks shows only when it runs, so each is taken unless it is a delay test.
 
-use super::build::{self, Built, rustc::LIBRARY};
+use super::{
+    build::{self, Built, rustc::LIBRARY},
+    own_crates::own_crates,
+};
 use crate::{
     build::{binary::TestBinary, workspace::Workspace, wrapper::write},
     cli::{OutputArgs, UnchangedArgs, cargo::CargoArgs},
@@ -10,8 +13,7 @@ use crate::{
         job::Job,
     },
 };
-use cargo_metadata::Target;
-use delay_binaries::{code_map, files::has_libtest, hooks, own_code::OwnCrate, sometimes, sources::Sources};
+use delay_binaries::{code_map, files::has_libtest, hooks, sometimes, sources::Sources};
 use delay_formats::protocol::{Kind, TestRecord};
 use delay_sim::wire::{ASSEMBLY_EXTENSION, FUNCTIONS_EXTENSION};
 use std::{ffi::OsString, fs, sync::Arc};
@@ -39,28 +41,6 @@ pub(crate) fn find_tests(
     Ok(all)
 }
 
-/// The crates of the workspace that can be part of `binary`: the libraries of the members, and its own crate `krate`.
-fn own_crates(workspace: &Workspace, binary: &TestBinary, krate: &str, libraries: &[String]) -> Vec<OwnCrate> {
-    let crate_name = |name: &str| name.replace('-', "_");
-    let foreign = workspace.dependencies(&binary.package).filter(|name| !workspace.has_package(name));
-    let foreign: Vec<String> = foreign.map(crate_name).collect();
-    let own_crate = |(package, target): (&str, &Target)| {
-        let name = crate_name(&target.name);
-        let is_library = !(target.is_bin()
-            || target.is_test()
-            || target.is_example()
-            || target.is_bench()
-            || target.is_custom_build());
-        let is_linked = is_library || package == binary.package && name == krate;
-        // `libraries` includes the dependencies of dependencies.
-        let is_ambiguous = code_map::is_known_crate(&name)
-            || foreign.contains(&name)
-            || !is_library && is_linked && libraries.contains(&name);
-        is_linked.then(|| OwnCrate { name, directory: target.src_path.with_file_name("").into(), is_ambiguous })
-    };
-    workspace.targets().filter_map(own_crate).collect()
-}
-
 /// `None` if the binary is not libtest's.
 fn tests_of(
     binary: &Arc<TestBinary>,
@@ -83,7 +63,7 @@ fn tests_of(
     let map = binary.path.with_extension("code-map").into_std_path_buf();
     let sources = Sources::read(binary.path.as_std_path(), &functions).map_err(unreadable)?;
     let krate = binary.crate_name();
-    let own = sources.own_code(&own_crates(workspace, binary, krate, &built.libraries));
+    let own = sources.own_code(&own_crates(workspace, &binary.package, krate, &built.libraries));
     let memory_obstacle = built.memory_hooks.clone().and_then(Result::err);
     let assembly = (built.memory_hooks == Some(Ok(()))).then(|| sources.atomic_assembly(workspace.root().as_str()));
     write(&map.with_extension(ASSEMBLY_EXTENSION), assembly.unwrap_or_default().as_bytes()).map_err(unreadable)?;
@@ -104,6 +84,7 @@ fn tests_of(
             binary_id: binary.id.clone(),
             runner: workspace.config.runner(),
             map: map.clone(),
+            executables: built.executables.clone(),
             root: workspace.root().to_string(),
             traces: workspace.trace_directory(&package),
             package: package.clone(),

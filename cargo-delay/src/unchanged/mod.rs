@@ -4,6 +4,7 @@ pub(crate) mod build;
 mod discover;
 pub(crate) mod explore;
 mod options;
+mod own_crates;
 mod settings_file;
 
 pub(crate) use discover::find_tests;

@@ -84,7 +84,10 @@ impl UnchangedArgs {
         }
         let from_file = entries.iter().find_map(|entry| entry.faults.as_ref()).map_or(&[][..], |faults| &faults.0);
         let has_no_flag = |(fault, _): &&(Fault, u32)| self.faults.iter().all(|(flagged, _)| flagged != fault);
-        let all = Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&self.faults).copied().collect());
+        let all = Settings {
+            real_binaries: entries.iter().flat_map(|entry| entry.real_binaries.clone()).collect(),
+            ..Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&self.faults).copied().collect())
+        };
         Policy {
             settings: Risk::excluded(&without, &all).to_string(),
             denied,

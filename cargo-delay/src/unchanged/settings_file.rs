@@ -22,7 +22,7 @@ use delay_formats::{
     protocol::BEYOND_BOUND_RISK,
     symptom::{self, kind_of},
 };
-use delay_sim::wire::{Fault, parse_fault};
+use delay_sim::wire::{Fault, Settings, parse_fault};
 use serde::Deserialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -76,6 +76,9 @@ pub(super) struct Entry {
     /// can be lost. A relative path begins at the workspace. Globs and variables are not expanded.
     #[serde(default)]
     disposable_paths: Vec<DisposablePath>,
+    /// A list of the workspace's binaries that run as real processes, outside the simulation, for example `["tool"]`. `["*"]` stands for all.
+    #[serde(default)]
+    pub(super) real_binaries: Vec<String>,
     /// A list of single findings that the search passes over, as their reports name them.
     #[serde(default)]
     pub(super) accept_findings: Vec<FindingName>,
@@ -264,6 +267,14 @@ impl<'a> SettingsFile<'a> {
             }),
         };
         let File { all_tests, overrides, servers } = file.map_err(|error| Error::File { path, error })?;
+        let is_known = |name: &&String| {
+            *name == Settings::ALL_BINARIES || workspace.targets().any(|(_, it)| it.is_bin() && it.name == **name)
+        };
+        if let Some(name) = overrides.iter().flat_map(|entry| &entry.real_binaries).find(|name| !is_known(name)) {
+            return Err(Error::Usage(format!(
+                "in {FILE}, `real-binaries` names `{name}`, which is no binary of the workspace"
+            )));
+        }
         Ok(Self { workspace, all_tests, entries: overrides, servers })
     }
 

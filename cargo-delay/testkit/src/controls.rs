@@ -27,6 +27,10 @@ pub enum Fault {
     PartialPartition,
     /// For a while, no task or thread of a node runs. Its clock goes on, and its kernel accepts connections and bytes.
     Pause,
+    /// A child process that runs one of the workspace's binaries gets `SIGKILL`, just before it opens, changes or syncs a file.
+    ///
+    /// The disk loses nothing. The parent sees the signal in the child's exit status.
+    Kill,
 }
 
 /// Lets `fault` happen up to `most` times from here on. Does nothing under plain `cargo test`.
@@ -39,6 +43,7 @@ pub fn faults(fault: Fault, most: u32) {
         Fault::IoError => "io-error",
         Fault::PartialPartition => "partial-partition",
         Fault::Pause => "pause",
+        Fault::Kill => "kill",
     };
     call("faults", &format!("{name}={most}"));
 }

@@ -1,10 +1,12 @@
-//! Child processes, which run for real. Starting one, signalling it and waiting for it are steps.
+//! The calls on child processes. The workspace's executables become programs (`spawn.rs`), and all other children run for real.
+//!
+//! The rest of this file is about real children. Starting one, signalling it and waiting for it are steps.
 //!
 //! After each step that may have given a child work, the simulator waits until that child has ended or
 //! sleeps (`real/outside/`). A schedule may instead stop a new child for a while (`devices/children.rs`).
 //! What is still running at the end of an execution is killed.
 
-use super::{descriptors::expose, wrap::end_if_refused};
+use super::{descriptors::expose, programs, spawn::Request, wrap::end_if_refused};
 use crate::{
     machine::{
         counter,
@@ -38,11 +40,13 @@ pub(super) fn guard_children(sim: &mut Sim) {
 
 impl Sim {
     /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread. `id` has the child's id
-    /// after a call that returns 0. It is null for `fork`, whose caller waits for the child's `exec`.
+    /// after a call that returns 0. It is null for `fork`, whose caller waits for the child's `exec`. `why` is the reason for a real child.
     ///
     /// # Safety
     /// `id` is null, or can be read after a `call` that returns 0.
-    unsafe fn start_child(&mut self, id: *const i32, call: impl FnOnce() -> i32) -> i32 {
+    unsafe fn start_child(&mut self, id: *const i32, why: &str, call: impl FnOnce() -> i32) -> i32 {
+        self.scheduler.facts.learn_item(Fact::HasChildren, why);
+        programs::starts_foreign_child(self);
         self.before_child_use();
         if self.devices.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
             self.end(End::WantsRealPorts, "");
@@ -104,24 +108,28 @@ wrap! {
     @kernel
 
     fn fork(sim) -> i32 {
-        sim.start_child(ptr::null(), || fork::real())
+        programs::only_in_test(sim, "fork");
+        sim.start_child(ptr::null(), "a child was started through `fork`, as for `pre_exec`", || fork::real())
     }
 
     fn posix_spawn(
         sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
         attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
     ) -> i32 {
-        sim.start_child(id, || posix_spawn::real(id, path, actions, attributes, arguments, variables))
+        let request = Request { id, path, searches_path: false, actions, attributes, arguments, variables };
+        request.start(sim).unwrap_or_else(|why| sim.start_child(id, &why, || posix_spawn::real(id, path, actions, attributes, arguments, variables)))
     }
 
     fn posix_spawnp(
         sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
         attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
     ) -> i32 {
-        sim.start_child(id, || posix_spawnp::real(id, path, actions, attributes, arguments, variables))
+        let request = Request { id, path, searches_path: true, actions, attributes, arguments, variables };
+        request.start(sim).unwrap_or_else(|why| sim.start_child(id, &why, || posix_spawnp::real(id, path, actions, attributes, arguments, variables)))
     }
 
     fn waitpid(sim, process: i32, status: *mut i32, options: i32) -> i32 {
+        if let Some(result) = programs::waitpid(sim, process, status, options) { return result; }
         let (kind, id) = match process {
             -1 => (libc::P_ALL, 0),
             1.. => (libc::P_PID, process),
@@ -132,7 +140,14 @@ wrap! {
     }
 
     fn waitid(sim, kind: libc::idtype_t, id: libc::id_t, info: *mut libc::siginfo_t, options: i32) -> i32 {
+        if let Some(result) = programs::waitid(sim, kind, id as i32, info, options) { return result; }
         sim.await_child(kind, id, options);
         waitid::real(kind, id, info, options)
+    }
+
+    fn wait4(sim, process: i32, status: *mut i32, options: i32, usage: *mut libc::rusage) -> i32 {
+        let Some(result) = programs::waitpid(sim, process, status, options) else { return wait4::real(process, status, options, usage) };
+        if let Some(usage) = usage.as_mut() { *usage = std::mem::zeroed(); }
+        result
     }
 }

@@ -1,24 +1,26 @@
 //! The calls on any descriptor: copies, flags and `close`. Also timers and eventfds.
 
-use super::buffers;
+use super::{buffers, programs, record_locks};
 use crate::{
     devices::kernel::KernelDevice,
+    history::races::Use,
     kernel::{Counter, Kernel, Object, descriptors::FdKind},
     machine::{
         errno::{answer, fail},
+        frames,
         real_time::{nanoseconds, to_timespec},
     },
     real::{
         descriptor,
-        files::{descriptor_path, own_file},
+        files::{self, descriptor_path, own_file},
         guard, placeholders,
     },
     scheduler::{
         Scheduler,
         node_clock::{NodeClock, deadline_after},
     },
-    turns::Sim,
-    wire::{End, Rule},
+    turns::{Sim, conflicts},
+    wire::{End, Kind, Rule, SOCKETS},
 };
 use libc::{c_ulong, itimerspec};
 
@@ -82,6 +84,11 @@ impl Descriptor<'_> {
     }
 
     fn close(&mut self) -> i32 {
+        if self.sim.programs.child().is_some() && (0..=libc::STDERR_FILENO).contains(&self.fd) {
+            // The number stays taken, because the other programs need it.
+            return programs::replace_stream(self.sim, self.fd, self.sim.devices.kernel.descriptors.null).min(0);
+        }
+        record_locks::release(self.sim, self.fd);
         let (fd, file_type) = (self.fd, self.file_type());
         let table = &self.sim.devices.kernel.descriptors;
         let is_real = match table.kind(fd) {
@@ -90,25 +97,26 @@ impl Descriptor<'_> {
             FdKind::Unknown => !matches!(file_type, libc::S_IFREG | libc::S_IFDIR),
             _ => false,
         };
-        let is_locked = |sim: &Sim| sim.devices.kernel.descriptors.get(fd).is_some_and(|it| it.lock.is_some());
+        let is_locked = table.get(fd).is_some_and(|it| it.lock.is_some());
         match file_type {
+            libc::S_IFIFO if self.sim.programs.are_in_use() => {
+                self.sim.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), SOCKETS);
+            }
             libc::S_IFSOCK | libc::S_IFIFO => _ = self.sim.before_socket_use(),
-            // Only with a lock can others tell.
-            _ if is_locked(self.sim) => self.sim.before_file_use(|| descriptor_path(fd)),
+            // Other threads can notice the close of a file only if that releases a lock.
+            _ if is_locked => self.sim.before_file_use(Use::Write, || descriptor_path(fd)),
             _ => {}
         }
-        if is_locked(self.sim) {
-            self.sim.files.locks.close(fd);
+        if self.sim.programs.are_in_use() {
+            conflicts::touch_closed(self.sim, fd);
         }
-        let is_placeholder = self.sim.devices.kernel.descriptors.is_placeholder(fd);
-        self.sim.devices.kernel.now(self.sim.scheduler).close(fd);
-        self.sim.devices.kernel.table().spares.extend(is_placeholder.then_some(fd));
-        // SAFETY: the call takes no pointer.
-        self.sim.made_room(is_real, if is_placeholder { 0 } else { unsafe { close::real(fd) } })
+        let result = files::close(self.sim.scheduler, &mut self.sim.devices.kernel, &self.sim.files.locks, fd);
+        self.sim.made_room(false, is_real, result)
     }
 
     /// Copies the descriptor to a free number from `least` on.
     fn copy(&mut self, least: i32, closes_on_exec: bool) -> i32 {
+        self.fd = self.sim.programs.stream(self.fd);
         let table = self.sim.devices.kernel.table();
         let spare = (table.is_placeholder(self.fd) && least >= 0).then(|| placeholders::spare(table, least)).flatten();
         let command = if closes_on_exec { libc::F_DUPFD_CLOEXEC } else { libc::F_DUPFD };
@@ -122,6 +130,9 @@ impl Descriptor<'_> {
 
     /// Makes a `call` that copies the descriptor to the number `to`.
     fn copy_to(&mut self, to: i32, closes_on_exec: bool, call: impl FnOnce() -> i32) -> i32 {
+        if self.sim.programs.are_in_use() && (0..=libc::STDERR_FILENO).contains(&to) {
+            return programs::replace_stream(self.sim, to, self.fd);
+        }
         // Prints bypass the table.
         if to <= libc::STDERR_FILENO || self.sim.devices.kernel.descriptors.is_reserved(to) {
             expose(self.sim);
@@ -135,6 +146,7 @@ impl Descriptor<'_> {
         if copy >= 0 && copy != self.fd {
             self.sim.devices.kernel.now(self.sim.scheduler).copy(self.fd, copy, closes_on_exec);
             own_file(self.sim.scheduler, &mut self.sim.devices.kernel, copy);
+            programs::own(self.sim, copy);
         }
         copy
     }
@@ -178,7 +190,10 @@ impl Descriptor<'_> {
             libc::F_OFD_SETLK | libc::F_OFD_SETLKW if self.sim.scheduler.follows(Rule::RangeLocks) => {
                 self.lock_range(command, std::ptr::with_exposed_provenance(argument))
             }
-            libc::F_SETLK | libc::F_SETLKW if host != 0 => {
+            libc::F_GETLK | libc::F_SETLK | libc::F_SETLKW if self.sim.programs.are_in_use() => {
+                record_locks::fcntl(self.sim, fd, command, std::ptr::with_exposed_provenance_mut(argument))
+            }
+            libc::F_SETLK | libc::F_SETLKW => {
                 self.sim.devices.kernel.table().entry(fd).into_iter().for_each(|it| it.process_locker = Some(host));
                 real()
             }
@@ -267,11 +282,13 @@ wrap! {
     }
 
     fn close_range(sim, first: u32, last: u32, flags: i32) -> i32 {
+        programs::only_in_test(sim, "close_range");
         expose(sim);
         libc::syscall(libc::SYS_close_range, first, last, flags) as i32
     }
 
     fn closefrom(sim, first: i32) -> () {
+        programs::only_in_test(sim, "closefrom");
         expose(sim);
         closefrom::real(first);
     }
@@ -279,7 +296,7 @@ wrap! {
     // Only mio's and other runtimes' kind of eventfd is simulated. Any other may be meant for a child process.
     fn eventfd(sim, count: u32, flags: i32) -> i32 {
         if flags != libc::EFD_CLOEXEC | libc::EFD_NONBLOCK || !sim.scheduler.is_incident || !sim.scheduler.follows(Rule::SimulatedWakers) {
-            return eventfd::real(count, flags);
+            return programs::own(sim, eventfd::real(count, flags));
         }
         let mut kernel = sim.devices.kernel.as_it_is(sim.scheduler);
         let counter = Counter::create(&mut kernel, count.into());

@@ -2,6 +2,7 @@
 
 use super::descriptors::{Descriptor, fcntl};
 use crate::{
+    history::races::Use,
     kernel::descriptors::Lock,
     machine::errno::errno,
     real::{
@@ -23,7 +24,7 @@ impl Descriptor<'_> {
     /// Only `flock` has an `operation`.
     fn lock(&mut self, request: LockRequest, operation: Option<i32>, attempt: impl Fn() -> i32) -> i32 {
         let fd = self.fd;
-        self.sim.before_file_use(|| descriptor_path(fd));
+        self.sim.before_file_use(Use::Write, || descriptor_path(fd));
         narrate_file_change(self.sim.scheduler);
         let (inode, host) = (descriptor::identity(&self.sim.devices.kernel, fd).1.1, self.sim.scheduler.me().host);
         self.sim.devices.kernel.table().get_mut(fd).into_iter().for_each(|it| it.lock = None);
@@ -48,7 +49,7 @@ impl Descriptor<'_> {
                 .into_iter()
                 .for_each(|it| it.lock = Some(Lock { inode, host, operation }));
         }
-        self.sim.made_room(false, 0)
+        self.sim.made_room(false, false, 0)
     }
 
     /// `F_OFD_SETLK` and `F_OFD_SETLKW`. Unlike POSIX's older locks, these exclude the threads of one process.

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     devices::{fault_points::Before, incident::Call},
-    kernel::descriptors::FdKind,
+    history::races::Use,
     machine::errno::{answer, errno, fail},
     places::signatures::{Signature, flags_of_stream},
     real::{
@@ -14,7 +14,7 @@ use crate::{
         files::{At, Change, Operation, Wording, descriptor_path, narrate_file_change, narrate_sync, resolve},
         guard,
     },
-    turns::{Sim, incident::Faults},
+    turns::{Sim, conflicts::touch_file, incident::Faults},
     wire::Rule,
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
@@ -38,7 +38,7 @@ impl Name<'_> {
     /// # Safety
     /// The path of each name is null or a C string.
     pub(super) unsafe fn open(&mut self, flags: i32, mode: u32) -> i32 {
-        let name = self.name;
+        let name = (self.name.0, own_path(self.sim, self.name.1));
         let (directory, path) = name;
         // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
         if !path.is_null() && CStr::from_ptr(path) == c"/proc/self/cgroup" {
@@ -48,6 +48,7 @@ impl Name<'_> {
         expose_if_listed(self.sim, path);
         if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 {
             narrate_file_change(self.sim.scheduler);
+            self.touch_changed(name);
         }
         self.sim.crash_point(Before::FileCall);
         self.sim.files.open_file(
@@ -58,6 +59,16 @@ impl Name<'_> {
             flags,
             || openat64::real(directory, path, flags, mode),
         )
+    }
+
+    /// With programs, the step of a call touches only one name. This adds a further `name` that the call may change.
+    ///
+    /// # Safety
+    /// The path of the name is null or a C string.
+    unsafe fn touch_changed(&mut self, name: At) {
+        if self.sim.programs.are_in_use() {
+            touch_file(self.sim, || resolve(name), Use::Write);
+        }
     }
 
     /// Makes a `call` that changes this name, and the `old` names that give way to it. `action` is a noun, such as Wording::RENAME.
@@ -73,6 +84,7 @@ impl Name<'_> {
     ) -> i32 {
         let name = self.name;
         self.sim.before_file_change(|| resolve(name));
+        old.iter().for_each(|old| self.touch_changed(*old));
         match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
             Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), wording, call),
             Err(errno) => fail(errno),
@@ -110,6 +122,15 @@ struct Write<'a> {
     flags: i32,
     /// The bytes, unless the call copies them from another file.
     message: Option<&'a msghdr>,
+}
+
+/// `path`, unless that is `/proc/self/exe` in a program. The result is then the path of the program's executable.
+///
+/// # Safety
+/// `path` is null or a C string.
+pub(super) unsafe fn own_path(sim: &mut Sim, path: *const c_char) -> *const c_char {
+    let program = sim.programs.child().filter(|_| !path.is_null() && CStr::from_ptr(path) == c"/proc/self/exe");
+    program.map_or(path, |it| it.path.as_ptr())
 }
 
 /// Exposes the descriptors before the program looks at them through `path`, as with `/proc/self/fd`.
@@ -453,7 +474,7 @@ wrap! {
     }
 
     fn lseek64(sim, fd: i32, offset: i64, from: i32) -> i64 {
-        sim.before_file_use(|| descriptor_path(fd));
+        sim.before_file_use(Use::Read, || descriptor_path(fd));
         let result = lseek64::real(fd, offset, from);
         sim.devices.kernel.table().set_offset(fd, result.try_into().ok());
         result
@@ -481,7 +502,7 @@ wrap! {
 
     // libc closes the descriptor of a directory or of a stream without passing through the wrappers.
     fn fdopendir(sim, fd: i32) -> *mut libc::DIR {
-        sim.devices.kernel.table().description_mut(fd).into_iter().for_each(|it| it.kind = FdKind::Unknown);
+        sim.devices.kernel.table().give_away(fd);
         fdopendir::real(fd)
     }
 
@@ -528,7 +549,11 @@ wrap! {
     fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize as Lstat {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         expose_if_listed(sim, path);
-        libc::readlink(path, buffer, length)
+        let target = own_path(sim, path);
+        if target == path { return libc::readlink(path, buffer, length); }
+        let length = length.min(libc::strlen(target));
+        buffer.copy_from(target, length);
+        length as isize
     }
 
     fn fsync(sim, fd: i32) -> i32 {
@@ -549,6 +574,7 @@ wrap! {
 
     fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
         expose(sim);
+        if sim.devices.kernel.object(fd).is_none() { sim.devices.kernel.table().give_away(fd); }
         open_stream(sim, "fdopen", (ptr::null(), mode), |_| fdopen::real(fd, mode))
     }
 

@@ -1,12 +1,18 @@
 //! The many calls that read and write, each led to a file, a socket or a pipe.
 
-use super::{buffers, confined, descriptors::Descriptor, transfer::Transfer};
+use super::{buffers, confined, descriptors::Descriptor, signals, transfer::Transfer};
 use crate::{
+    history::races::Use,
     kernel::{Counter, Object},
     machine::errno::{answer, fail},
     real::{
         descriptor::{self, at_once},
         files::descriptor_path,
+    },
+    scheduler::programs::TEST,
+    turns::{
+        Sim,
+        conflicts::{before_pipe_use, touch_pipe},
     },
     wire::Rule,
 };
@@ -19,6 +25,7 @@ impl Descriptor<'_> {
     /// # Safety
     /// The arguments are valid for `readv`.
     pub(super) unsafe fn read(&mut self, parts: *const iovec, count: i32) -> isize {
+        self.fd = self.sim.programs.stream(self.fd);
         let fd = self.fd;
         match self.sim.devices.kernel.object(fd) {
             Some(Object::Timer(timer)) => {
@@ -43,8 +50,11 @@ impl Descriptor<'_> {
                 return self.sim.outside.delivered_rechecking(self.sim.scheduler, &mut self.sim.devices.kernel, read);
             }
             libc::S_IFIFO => {
-                self.sim.before_socket_use();
+                before_pipe_use(self.sim, fd, false);
                 let result = self.retry(libc::POLLIN, 0, |_| at_once(fd, || libc::readv(fd, parts, count)));
+                if result == Ok(0) && self.sim.programs.are_in_use() {
+                    self.sim.programs.drained_pipes.insert(descriptor::identity(&self.sim.devices.kernel, fd).1);
+                }
                 let result = self.sim.delivered(answer(result.map(|length| length as isize)));
                 return self.sim.polled(result);
             }
@@ -57,15 +67,17 @@ impl Descriptor<'_> {
     /// # Safety
     /// The arguments are valid for `writev`.
     unsafe fn write(&mut self, parts: *const iovec, count: i32) -> isize {
-        let fd = self.fd;
-        if matches!(fd, libc::STDOUT_FILENO | libc::STDERR_FILENO) {
-            return self.sim.output.print(
-                self.sim.scheduler,
-                self.sim.devices,
-                fd,
-                &buffers::gather(&buffers::message(parts, count)),
-            );
+        let (Sim { scheduler, devices, output, programs, .. }, number) = (&mut *self.sim, self.fd);
+        let bytes = || buffers::gather(&buffers::message(parts, count));
+        if programs.is_test_output(number) {
+            return output.print(scheduler, devices, number, &bytes());
         }
+        // The parent may never show the panic of its child, so the report needs a copy.
+        if number == libc::STDERR_FILENO && output.is_part_of_panic(scheduler, &bytes()) {
+            output.print(scheduler, devices, programs.all[TEST].surroundings.streams[2], &bytes());
+        }
+        self.fd = programs.stream(number);
+        let fd = self.fd;
         if let Some(Object::Counter(counter)) = self.sim.devices.kernel.object(fd) {
             return self.write_counter(counter, &buffers::gather(&buffers::message(parts, count)));
         }
@@ -80,10 +92,18 @@ impl Descriptor<'_> {
                 );
             }
             libc::S_IFIFO => {
-                self.sim.before_socket_use();
-                let bytes = buffers::gather(&buffers::message(parts, count));
+                // A program's print is no step either, so that a trace survives an added log line.
+                if fd == number {
+                    before_pipe_use(self.sim, fd, true)
+                } else {
+                    touch_pipe(self.sim, fd, true)
+                }
+                let bytes = bytes();
                 let write = |rest: &[u8]| at_once(fd, || libc::write(fd, rest.as_ptr().cast(), rest.len()));
                 let result = self.write_all(0, bytes.len(), |_, written| write(&bytes[written..]));
+                if result == Err(libc::EPIPE) && self.sim.programs.child().is_some() {
+                    signals::raise(self.sim, libc::SIGPIPE);
+                }
                 return self.sim.delivered(answer(result));
             }
             _ => {}
@@ -110,7 +130,7 @@ impl Descriptor<'_> {
         if start < 0 || !self.sim.scheduler.follows(Rule::SendfileToStreams) {
             return fail(libc::EINVAL);
         }
-        self.sim.before_file_use(|| descriptor_path(from));
+        self.sim.before_file_use(Use::Read, || descriptor_path(from));
         let mut bytes = vec![0_u8; length.min(SENDFILE_BYTES_MAX)];
         let read = libc::pread64(from, bytes.as_mut_ptr().cast(), bytes.len(), start);
         let sent = if read > 0 { self.write(&buffers::part(bytes.as_ptr().cast(), read as usize), 1) } else { read };

@@ -76,7 +76,11 @@ impl Word<'_> {
     unsafe fn lock_mutex(&mut self) -> i32 {
         let mutex = ptr::with_exposed_provenance_mut(self.address);
         let (result, host) = (self.acquire(|| libc::pthread_mutex_trylock(mutex)), self.sim.scheduler.me().host);
-        self.sim.files.locks.mutexes.extend((result == 0 && host != 0).then_some((self.address, host)));
+        self.sim
+            .files
+            .locks
+            .mutexes
+            .extend((result == 0 && host != 0 && self.sim.programs.child().is_none()).then_some((self.address, host)));
         result
     }
 

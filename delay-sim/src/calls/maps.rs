@@ -12,10 +12,19 @@ use crate::{
     wire::Rule,
 };
 use libc::c_void;
-use std::path::PathBuf;
+use std::{ops::Range, path::PathBuf};
+
+fn whole_pages(address: *mut c_void, length: usize) -> Range<usize> {
+    address.expose_provenance()..address.addr().saturating_add(length.saturating_add(4095) & !4095)
+}
 
 impl Sim {
     fn map(&mut self, address: *mut c_void, length: usize, flags: i32, fd: i32, offset: i64) -> *mut c_void {
+        if let Some(program) = self.programs.child().filter(|_| address != libc::MAP_FAILED) {
+            let range = whole_pages(address, length);
+            program.resources.unmap(&range);
+            program.resources.maps.push(range);
+        }
         if flags & libc::MAP_FIXED != 0 && address != libc::MAP_FAILED {
             self.memory.forget(address.addr()..address.addr() + length);
         }
@@ -74,6 +83,10 @@ wrap! {
         let new = mremap::real(old, old_length, length, flags, wanted);
         if new != libc::MAP_FAILED {
             sim.memory.forget(old.addr()..old.addr() + old_length);
+            if let Some(program) = sim.programs.child() {
+                program.resources.unmap(&whole_pages(old, old_length));
+                program.resources.maps.push(whole_pages(new, length));
+            }
             sim.files.mappings.relocate(old.addr(), new.addr()..new.addr() + length);
         }
         new
@@ -85,6 +98,7 @@ wrap! {
             sim.files.mappings.unmap(&(address.addr()..address.addr().saturating_add(length)));
         }
         sim.memory.forget(address.addr()..address.addr().saturating_add(length));
+        sim.programs.child().into_iter().for_each(|it| it.resources.unmap(&whole_pages(address, length)));
         munmap::real(address, length)
     }
 

@@ -23,7 +23,7 @@ macro_rules! guard {
 
 // Arguments that the guard does not read are passed on as the registers hold them.
 guard! {
-    Stat [chdir] (path: *const c_char => i32);
+
     Stat [access, eaccess, euidaccess, statfs, statfs64, statvfs, statvfs64] (path: *const c_char, a: usize => i32);
     Opendir [scandir, scandir64] (path: *const c_char, a: usize, b: usize, c: usize => i32);
     Stat [getxattr, listxattr] (path: *const c_char, a: usize, b: usize, c: usize => isize);

@@ -1,12 +1,16 @@
 //! The calls after which a process cannot run another execution.
 
 use super::descriptors::expose;
-use crate::machine::{frames, snapshot};
+use crate::{
+    machine::{frames, snapshot},
+    real::programs::Programs,
+};
 use libc::c_void;
 
 wrap! {
     // Tests put the id in the names of files that they do not remove.
     fn getpid(sim) -> i32 {
+        if sim.programs.child().is_some() { return Programs::id(sim.programs.running); }
         if sim.scheduler.is_light || frames::is_in_program() { snapshot::spend(); }
         getpid::real()
     }

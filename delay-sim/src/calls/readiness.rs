@@ -141,6 +141,11 @@ impl Sim {
     /// Returns whether one of `fds` became ready within the time.
     fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
         self.touch(SOCKETS, Use::Read);
+        let streams: Option<Vec<_>> = self
+            .programs
+            .are_in_use()
+            .then(|| fds.iter().map(|(fd, events)| (self.programs.stream(*fd), *events)).collect());
+        let fds = streams.as_deref().unwrap_or(fds);
         let deadline = time.map(|time| deadline_after(self.scheduler, time));
         // A program that polls in a loop may never let all processes wait.
         if time == Some(0) {

@@ -83,7 +83,7 @@ wrap! {
 
     fn getenv(sim, name: *const c_char) -> *mut c_char {
         let value = getenv::real(name);
-        if !value.is_null() { sim.note_variable(&CStr::from_ptr(name).to_string_lossy()); }
+        if !value.is_null() && sim.programs.child().is_none() { sim.note_variable(&CStr::from_ptr(name).to_string_lossy()); }
         value
     }
 

@@ -127,7 +127,7 @@ impl Descriptor<'_> {
                 self.retry(libc::POLLIN, 0, accept)
                     .map(|new| own_socket(self.sim.scheduler, &mut self.sim.devices.kernel, new as i32)),
             );
-            return self.sim.made_room(true, accepted);
+            return self.sim.made_room(true, true, accepted);
         };
         let accepted = self.retry(libc::POLLIN, 0, |sim| sim.devices.kernel.now(sim.scheduler).accept(listener));
         answer(accepted.map(|accepted| {
@@ -274,7 +274,7 @@ wrap! {
 
     fn shutdown(sim, fd: i32, how: i32) -> i32 {
         sim.before_socket_use();
-        let Some(socket) = sim.devices.kernel.socket(fd) else { return sim.made_room(true, shutdown::real(fd, how)) };
+        let Some(socket) = sim.devices.kernel.socket(fd) else { return sim.made_room(true, true, shutdown::real(fd, how)) };
         let result = sim.devices.kernel.now(sim.scheduler).shutdown(socket, how);
         sim.delivered_on(fd, answer(result.map(|()| 0)))
     }

@@ -4,7 +4,7 @@ use super::{
     descriptors::{self, expose, not_modelled},
     files, io,
     locks::Word,
-    maps, readiness, repeatable, sockets, threads,
+    maps, programs, readiness, repeatable, signals, sockets, threads,
 };
 use crate::{
     machine::errno::fail,
@@ -130,6 +130,7 @@ wrap! {
                 Width::Long => result,
             };
         }
+        if let Some(result) = programs::system_call(sim, number, a1 as i32) { return result; }
         match number {
             libc::SYS_futex => Word { sim, address: a1 }.futex(a2 as i32, a3 as u32, a4 as _),
             libc::SYS_sync if sim.scheduler.follows(Rule::PathSystemCalls) => {
@@ -154,6 +155,7 @@ wrap! {
 
     // The kernel would pick a thread whose turn it is not. The handler is part of the program, and may wake other threads.
     fn kill(sim, process: i32, signal: i32) -> i32 {
+        if let Some(result) = signals::kill(sim, process, signal) { return result; }
         let result = match process == libc::getpid() {
             true if !sim.scheduler.follows(Rule::SimulatedSignalHandlers) => libc::raise(signal),
             true => sim.as_program(|| libc::raise(signal)),

@@ -1,13 +1,8 @@
 //! Threads: their start, their end and their sleeps.
 
 use crate::{
-    devices::guards::FailurePlace,
     history::BODY,
-    machine::{
-        frames,
-        gates::{self, Gate},
-        real_time::nanoseconds,
-    },
+    machine::{frames, gates, real_time::nanoseconds},
     scheduler::{
         Wait,
         node_clock::{NodeClock, deadline_after},
@@ -15,12 +10,13 @@ use crate::{
     turns::{
         Sim,
         memory::{announce_checks, thread_key},
+        threads::{Routine, begin, update_thread},
         workers::Pthread,
     },
-    wire::{End, Kind, Rule, Site, THREADS_MAX},
+    wire::{End, Rule, THREADS_MAX},
 };
 use libc::{c_char, c_void, pthread_t, timespec};
-use std::{ffi::CStr, ptr, sync::LazyLock};
+use std::{ffi::CStr, ptr};
 
 const NO_HOOKS_IN_STD: &str = "the schedule needs --check-memory, and this test was not built for that";
 
@@ -29,68 +25,6 @@ const NAME_BYTES: usize = 16;
 
 unsafe extern "C" {
     fn pthread_attr_getdetachstate(attributes: *const libc::pthread_attr_t, state: *mut i32) -> i32;
-}
-
-type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
-
-/// Its destructor ends a thread's part in the simulation, in glibc's last round, after those of the program's thread-locals.
-static LAST_ROUND: LazyLock<libc::pthread_key_t> = LazyLock::new(|| {
-    let mut key = 0;
-    // SAFETY: it writes a local.
-    unsafe { libc::pthread_key_create(&raw mut key, Some(end_after)) };
-    key
-});
-
-extern "C" fn end_after(rounds: *mut c_void) {
-    if rounds.addr() > 1 {
-        // SAFETY: the value is only a number.
-        unsafe { libc::pthread_setspecific(*LAST_ROUND, ptr::without_provenance(rounds.addr() - 1)) };
-    } else if let Some(mut sim) = Sim::enter() {
-        let me = sim.scheduler.current;
-        sim.scheduler.me().has_ended = true;
-        sim.memory.release(thread_key(sim.threads.gates[&me]));
-        sim.scheduler.narrate(Kind::Exits, Site::default(), 0);
-        sim.scheduler.wake(usize::MAX, |wait| *wait == Wait::End(me));
-        // SAFETY: the call has no preconditions.
-        update_thread(&mut sim, unsafe { libc::pthread_self() }, |thread| thread.has_finished = true);
-        // The thread stays here for good. Really ending would free memory while the next thread runs.
-        sim.switch();
-    }
-}
-
-fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void) -> *mut c_void {
-    // SAFETY: the body of a thread runs at its first turn.
-    let mut sim = unsafe { Sim::join(gate) };
-    sim.memory.acquire(thread_key(gate));
-    sim.memory.trust(frames::own_stack);
-    sim.resume();
-    drop(sim);
-    // SAFETY: the value is only a number.
-    unsafe { libc::pthread_setspecific(*LAST_ROUND, ptr::without_provenance(4)) };
-    let result = routine(argument);
-    if let Some(sim) = Sim::enter() {
-        if sim.scheduler.current == BODY {
-            sim.devices.guards.may_fail(sim.scheduler, &sim.devices.yields, FailurePlace::END_OF_TEST);
-        }
-        sim.scheduler.me().result = result as usize;
-    }
-    result
-}
-
-/// Applies a `change` to the thread `id`, and releases that thread if it is both finished and detached. Returns whether the thread is known.
-fn update_thread(sim: &mut Sim, id: pthread_t, change: impl FnOnce(&mut Pthread)) -> bool {
-    let Some(thread) = sim.threads.pthreads.get_mut(&id) else { return false };
-    change(thread);
-    if let Pthread { process, is_detached: true, has_finished: true } = *thread {
-        sim.threads.pthreads.remove(&id);
-        sim.threads.names.remove(&id);
-        if sim.scheduler.follows(Rule::ThreadReuse) {
-            // SAFETY: the thread is finished, and its id is no longer valid.
-            let memory = unsafe { sim.threads.gates[&process].return_donor() };
-            sim.memory.forget(memory.unwrap_or_default());
-        }
-    }
-    true
 }
 
 impl Sim {
@@ -125,6 +59,7 @@ wrap! {
         }
         sim.memory.release(thread_key(gate));
         sim.threads.gates.insert(thread, gate);
+        sim.programs.add_gate(gate);
         let mut state = libc::PTHREAD_CREATE_JOINABLE;
         if !attributes.is_null() { pthread_attr_getdetachstate(attributes, &raw mut state); }
         let is_detached = state == libc::PTHREAD_CREATE_DETACHED;

@@ -104,7 +104,7 @@ impl Transfer<'_> {
                 result
             }),
         };
-        let result = self.sim.made_room(self.sim.devices.kernel.socket(fd).is_none(), answer(result));
+        let result = self.sim.made_room(true, self.sim.devices.kernel.socket(fd).is_none(), answer(result));
         self.sim.polled(result)
     }
 

@@ -1,4 +1,4 @@
-//! The steps at which a node may crash or a call on a file may fail.
+//! The steps at which a node may crash, a program may be killed, or a call on a file may fail.
 //!
 //! Such a fault is one deviation. For a crash, its alternative also picks the state of the disk (`disk/crash.rs`).
 //!
@@ -111,6 +111,22 @@ impl FaultPoints {
         scheduler.narrate_act(Act::Crash, host, site, || format!("{} crashes", hosts.name(host)));
         scheduler.log(Kind::Deviation, site, 0, text);
         Some(alternative as usize - 1)
+    }
+
+    /// Whether the schedule kills the running program now, before a call on a file at this `site`.
+    pub(crate) fn chooses_kill(&mut self, scheduler: &mut Scheduler, site: Site) -> bool {
+        const OUTCOME: &str = "is killed by SIGKILL";
+        // The search with forced yields is short, and the other searches have tried the kills.
+        if !scheduler.budgets.may_deviate_with(Fault::Kill) || scheduler.has(Switch::Yields) {
+            return false;
+        }
+        let line = scheduler.user_site(site).own.into();
+        let is_killed = self.fault_step(scheduler, Fault::Kill, site, OUTCOME, 1, [line, 0]) > 0;
+        if is_killed {
+            scheduler.spend_fault(Fault::Kill);
+            scheduler.note(Kind::Deviation, scheduler.user_site(site), 0, OUTCOME.to_owned());
+        }
+        is_killed
     }
 
     /// The test itself restarts a node, whose disk has this many `states`. Returns the index of one.

@@ -3,7 +3,7 @@
 use crate::{
     devices::kernel::KernelDevice,
     kernel::{Endpoint, address_of},
-    scheduler::{Process, Scheduler, Wait},
+    scheduler::{Process, Scheduler, Wait, programs},
     wire::{Act, Fact, Fault, MILLISECOND, Rule, Site, TEST_HOST},
 };
 use std::{
@@ -191,7 +191,7 @@ impl Hosts {
 
     /// The processes of `host` never run again, not even their destructors.
     pub(crate) fn crash(&mut self, scheduler: &mut Scheduler, host: usize) {
-        scheduler.stop_host(host);
+        programs::stop(scheduler, |process| process.host == host);
         self.end_node(scheduler, host, NodeEnd::Crashed);
     }
 

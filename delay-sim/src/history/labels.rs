@@ -9,17 +9,17 @@ const SLOT_BITS: u32 = 15;
 /// A label is kept in one of so many neighbouring slots.
 const WAYS: usize = 4;
 
-/// The functions of the executable. All executions of a process share this, so each label is computed about once.
+/// The functions of the test binary and of its programs. All executions of a process share this, so each label is computed about once.
 pub(crate) struct Functions {
-    /// Their starts and names, in order.
-    names: Vec<(u32, &'static str)>,
+    /// For each binary in the order of sites: its first site, and the text of its file of [functions](crate::wire::FUNCTIONS_EXTENSION).
+    lists: Vec<(u32, &'static [u8])>,
     /// Two words of key and one of label in each. The slots never move, because a snapshot would not bring back new memory.
     slots: Vec<[AtomicU64; 3]>,
 }
 
 impl Functions {
-    pub(crate) fn new(names: Vec<(u32, &'static str)>) -> Self {
-        Self { names, slots: (0..(1 << SLOT_BITS) + WAYS).map(|_| Default::default()).collect() }
+    pub(crate) fn new(lists: Vec<(u32, &'static [u8])>) -> Self {
+        Self { lists, slots: (0..(1 << SLOT_BITS) + WAYS).map(|_| Default::default()).collect() }
     }
 
     fn label(&self, kind: Kind, site: Site) -> Label {
@@ -44,9 +44,9 @@ impl Functions {
 
     /// Saved traces hold these words.
     pub(crate) fn text(&self, kind: Kind, site: Site) -> String {
-        let name = |address| {
-            let after = self.names.partition_point(|(start, _)| *start <= address);
-            Some(self.names[after.checked_sub(1).filter(|_| address != 0)?].1)
+        let name = |site: u32| {
+            let (first, list) = self.lists.iter().rfind(|(first, _)| *first <= site && site != 0)?;
+            name_at(list, site - first)
         };
         let when = match kind {
             Kind::Resume => "resuming after",
@@ -60,6 +60,22 @@ impl Functions {
             (function, _) => format!("{when} {operation} in {function}"),
         }
     }
+}
+
+/// The name in the last line of a sorted `list` whose function starts at or before `address`.
+fn name_at(mut list: &[u8], address: u32) -> Option<&str> {
+    let mut found = None;
+    while !list.is_empty() {
+        let start = list[..list.len() / 2].iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
+        let end = start + list[start..].iter().position(|byte| *byte == b'\n')?;
+        let (first, name) = str::from_utf8(&list[start..end]).ok()?.split_once(' ')?;
+        if first.parse::<u32>().ok()? <= address {
+            (found, list) = (Some(name), &list[end + 1..]);
+        } else {
+            list = &list[..start];
+        }
+    }
+    found
 }
 
 pub(crate) struct Labels {
@@ -78,5 +94,15 @@ impl Labels {
         let visits = self.visits.entry((process, label)).or_default();
         *visits += 1;
         (label, *visits)
+    }
+}
+
+#[test]
+fn a_function_is_found_as_by_a_linear_search() {
+    let functions: Vec<(u32, String)> = (1..40).map(|nth| (nth * 3, "f".repeat(nth as usize * 7 % 23 + 1))).collect();
+    let list = functions.iter().map(|(start, name)| format!("{start} {name}\n")).collect::<Vec<_>>().concat();
+    for address in 0..130 {
+        let expected = functions.iter().rfind(|(start, _)| *start <= address).map(|(_, name)| name.as_str());
+        assert_eq!(name_at(list.as_bytes(), address), expected);
     }
 }

@@ -3,7 +3,7 @@
 use crate::{
     devices::{Devices, guards::FailurePlace},
     machine::frames,
-    scheduler::{Poll, Wait},
+    scheduler::{Poll, Wait, programs::task_id},
     turns::Sim,
     wire::{End, Fact, Kind, Limits, MILLISECOND, Rule, Switch, hook},
 };
@@ -25,6 +25,7 @@ extern "C" fn delay_sim_schedule(
 ) {
     if let Some(sim) = Sim::enter() {
         sim.memory.release(data);
+        let task = task_id(sim.scheduler, task);
         sim.devices.tasks.schedule(sim.scheduler, task, Poll { runtime, run, data }, has_slot, frames::site);
     }
 }
@@ -112,7 +113,15 @@ impl MultiThreadRuntime<'_> {
 }
 
 impl Sim {
-    fn hear_task(&mut self, hook: hook::Task) -> bool {
+    fn hear_task(&mut self, mut hook: hook::Task) -> bool {
+        if let hook::Task::Runs(id)
+        | hook::Task::IsJoined(id)
+        | hook::Task::Panics(id)
+        | hook::Task::IsDropped(id)
+        | hook::Task::Ends(id) = &mut hook
+        {
+            *id = task_id(self.scheduler, *id);
+        }
         if let Some(caller) = self.devices.tasks.overdue_panic(self.scheduler) {
             self.scheduler.facts.learn(Fact::UnjoinedPanic, &caller.to_string());
             self.end(End::Exit, "");

@@ -56,8 +56,10 @@ pub(crate) struct Descriptor {
     pub(crate) closes_on_exec: bool,
     /// The host whose crash closes this real descriptor.
     pub(crate) owner: Option<usize>,
+    /// The program whose end closes this descriptor.
+    pub(crate) program: usize,
     pub(crate) lock: Option<Lock>,
-    /// The node that has used `F_SETLK` on this descriptor.
+    /// The host that has used `F_SETLK` on this descriptor.
     pub(crate) process_locker: Option<usize>,
 }
 
@@ -74,6 +76,10 @@ pub(crate) struct Descriptors {
     /// Code that the simulator does not see may use the descriptors, as a child process does. Every simulated object then has a real
     /// one, and every real descriptor is [`FdKind::Unknown`].
     pub(crate) are_exposed: bool,
+    /// The program that gets new descriptors.
+    pub(crate) running_program: usize,
+    /// A real descriptor of `/dev/null`. That is the standard input, until a program gets another one there.
+    pub(crate) null: i32,
 }
 
 impl Descriptors {
@@ -151,7 +157,8 @@ impl Descriptors {
     fn attach(&mut self, fd: i32, description: usize, closes_on_exec: bool) {
         self.descriptions[description].copies += 1;
         self.table.resize_with(self.table.len().max(fd as usize + 1), || None);
-        self.table[fd as usize] = Some(Descriptor { description, closes_on_exec, ..Descriptor::default() });
+        self.table[fd as usize] =
+            Some(Descriptor { description, closes_on_exec, program: self.running_program, ..Descriptor::default() });
     }
 
     /// Frees the number `fd`. Returns the kind of its description, if `fd` was the last copy.
@@ -168,6 +175,7 @@ impl Descriptors {
     /// description, if `fd` was its last copy.
     pub(crate) fn kill(&mut self, fd: i32, file_type: libc::mode_t) -> Option<FdKind> {
         let (is_placeholder, flags) = self.description(fd).map_or((false, 0), |it| (it.is_placeholder, it.flags));
+        let program = self.get(fd).map_or(0, |it| it.program);
         let kind = self.remove(fd);
         // The real kernel knows the flags of any other descriptor.
         self.add(
@@ -176,7 +184,14 @@ impl Descriptors {
             flags,
         );
         self.description_mut(fd).into_iter().for_each(|it| it.is_placeholder = is_placeholder);
+        self.get_mut(fd).into_iter().for_each(|it| it.program = program);
         kind
+    }
+
+    /// From now on, code that the simulator does not see uses the real descriptor `fd`, and will close it.
+    pub(crate) fn give_away(&mut self, fd: i32) {
+        self.description_mut(fd).into_iter().for_each(|it| it.kind = FdKind::Unknown);
+        self.get_mut(fd).into_iter().for_each(|it| it.program = 0);
     }
 
     /// Moves the offset of the file `fd` by the `result` of a read or a write.

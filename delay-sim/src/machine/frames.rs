@@ -1,7 +1,11 @@
 //! Finds who has called an operation, by the frame pointers on the stack.
 
 use super::stack::{return_addresses, return_addresses_from};
-use crate::wire::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE, mix};
+use crate::wire::{
+    ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE,
+    executable::{COPIES_MAX, COPY_BYTES},
+    mix,
+};
 use libc::c_void;
 use std::{
     cell::Cell,
@@ -19,6 +23,11 @@ static MAP: OnceLock<(usize, Vec<Code>)> = OnceLock::new();
 
 /// The bytes of the map for the same parts, with marks such as [`HOUSEKEEPING`].
 static MARKS: OnceLock<Vec<u8>> = OnceLock::new();
+/// The address of the loader's arena, and for each executable there its first site and the bytes of its map.
+static PROGRAM_MAPS: OnceLock<(usize, Vec<ProgramMap>)> = OnceLock::new();
+
+type ProgramMap = (u32, &'static [u8]);
+
 const FRAMES_MAX: usize = 256;
 
 /// The execution needs no stacks, so each walk finds an empty one.
@@ -84,8 +93,24 @@ pub(crate) fn set_map(map: Vec<u8>) {
     MARKS.get_or_init(|| map);
 }
 
-fn has_mark(address: u32, mark: u8) -> bool {
-    MARKS.get().and_then(|marks| marks.get(address as usize / CODE_BYTES)).is_some_and(|marks| marks & mark != 0)
+pub(crate) fn set_program_maps(arena: usize, maps: Vec<ProgramMap>) {
+    PROGRAM_MAPS.get_or_init(|| (arena, maps));
+}
+
+fn has_mark(site: u32, mark: u8) -> bool {
+    let of_program = PROGRAM_MAPS.get().and_then(|(_, maps)| maps.iter().rfind(|(first, _)| *first <= site).copied());
+    let (first, marks) = of_program.unwrap_or((0, MARKS.get().map_or(&[], Vec::as_slice)));
+    marks.get((site - first) as usize / CODE_BYTES).is_some_and(|marks| marks & mark != 0)
+}
+
+/// The site of an `address` in a program, and whose code is there. All copies of an executable have the same sites.
+#[inline]
+fn in_program(address: usize) -> Option<(u32, Code)> {
+    let (arena, maps) = PROGRAM_MAPS.get()?;
+    let offset = address.wrapping_sub(*arena);
+    let (first, map) = maps.get(offset / COPY_BYTES / COPIES_MAX)?;
+    let marks = map.get(offset % COPY_BYTES / CODE_BYTES)?;
+    Some((first + (offset % COPY_BYTES) as u32, Code::of(*marks)))
 }
 
 /// From now on, only [`panicking`] looks at the stack.
@@ -151,7 +176,7 @@ fn classified(addresses: impl Iterator<Item = usize> + Clone) -> impl Iterator<I
     let origin = start + 1;
     addresses.filter_map(move |address| {
         let offset = address.wrapping_sub(origin);
-        Some((offset as u32, *map.get(offset / CODE_BYTES)?))
+        map.get(offset / CODE_BYTES).map(|code| (offset as u32, *code)).or_else(|| in_program(address.wrapping_sub(1)))
     })
 }
 
@@ -170,7 +195,9 @@ pub(crate) fn panicking() -> u32 {
     // SAFETY: it is this thread's stack.
     let addresses = unsafe { return_addresses(top..base) };
     if let Some((start, _)) = MAP.get().filter(|(_, map)| map.is_empty()) {
-        let offsets = addresses.filter_map(|address| u32::try_from(address.wrapping_sub(*start)).ok());
+        let offsets = addresses.filter_map(|address| {
+            u32::try_from(address.wrapping_sub(*start)).ok().or_else(|| Some(in_program(address)?.0))
+        });
         return offsets.take(PANIC_FRAMES).fold(0, |hash, offset| mix(hash, offset.into())) as u32;
     }
     classified(addresses).find(|(_, code)| *code >= Code::Crate).map_or(0, |(address, _)| address)

@@ -11,7 +11,7 @@
 //! Rust and glibc tell threads apart by their thread pointers, and each coroutine has its own. Its donor gives that pointer up
 //! for good: it sleeps on a spare stack with all signals blocked, and touches no memory (`context::sleep_for_good`). So each
 //! stack and each set of thread-locals has one user. A coroutine never leaves glibc's code for the end of a thread, so glibc
-//! neither frees that memory nor ends the one kernel thread (`calls/threads.rs`).
+//! neither frees that memory nor ends the one kernel thread (`turns/threads.rs`).
 //!
 //! # Conditions
 //! - A donor is asleep before its context is used. [`Donor::start`] waits for that.

@@ -101,13 +101,19 @@ impl Memory {
         self.model.is_none() || self.has_hooks_in_std
     }
 
+    /// A program with an allocator of its own starts, so from now on the heap is not checked for data races.
+    pub(crate) fn distrust_heap(&mut self, scheduler: &mut Scheduler) {
+        scheduler.facts.learn(Fact::HasOtherAllocator, "");
+        self.trusted.get_or_insert_default();
+    }
+
     /// Stops checking for data races and trying stale reads.
     pub(crate) fn stop_model(&mut self) {
         self.model = None;
     }
 
     /// Says that no allocator hands out the memory in this `range`.
-    pub(crate) fn trust(&mut self, range: fn() -> Range<usize>) {
+    pub(crate) fn trust(&mut self, range: impl Fn() -> Range<usize>) {
         self.trusted.iter_mut().for_each(|trusted| trusted.push(range()));
     }
 

@@ -23,7 +23,7 @@ pub(crate) fn connect() -> io::Result<&'static File> {
 }
 
 /// Whether cargo-delay waits for an answer, which it does not under a debugger.
-pub(super) fn has_driver() -> bool {
+pub(crate) fn has_driver() -> bool {
     REPLIES.get().is_some()
 }
 

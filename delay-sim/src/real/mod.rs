@@ -16,4 +16,6 @@ pub(crate) mod guard;
 pub(crate) mod output;
 pub(crate) mod outside;
 pub(crate) mod placeholders;
+pub(crate) mod programs;
 mod quiet_epolls;
+pub(crate) mod surroundings;

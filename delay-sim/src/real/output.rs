@@ -16,14 +16,29 @@ const PANIC_BYTES_MAX: usize = 16 << 10;
 pub(crate) struct Output {
     /// How far the output may grow for the message of the last panic.
     printable: usize,
+    /// The process and the step of the last panic that a program has printed to a stream of its own.
+    echoed_panic: Option<(usize, u32)>,
+}
+
+fn is_panic(bytes: &[u8]) -> bool {
+    bytes.windows(13).any(|words| words == b" panicked at ")
 }
 
 impl Output {
+    /// Whether the `bytes` that a program writes to its standard error belong to the message of a panic. A long message comes in pieces.
+    pub(crate) fn is_part_of_panic(&mut self, scheduler: &Scheduler, bytes: &[u8]) -> bool {
+        let now = Some((scheduler.current, scheduler.steps));
+        if is_panic(bytes) {
+            self.echoed_panic = now;
+        }
+        self.echoed_panic == now
+    }
+
     /// Printing is no step, so a trace survives an added `println!`.
     pub(crate) fn print(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, fd: i32, bytes: &[u8]) -> isize {
         let offset = if scheduler.limits.is_narrated { descriptor::real_position(fd) } else { -1 };
         let offset = usize::try_from(offset).ok();
-        if bytes.windows(13).any(|words| words == b" panicked at ") {
+        if is_panic(bytes) {
             let site = Site { caller: frames::panicking(), ..Site::default() };
             if scheduler.limits.is_narrated {
                 scheduler.set_stack(frames::panicking_stack());

@@ -12,7 +12,7 @@ use crate::{
         History,
         log::{ENTRIES_MAX, Entry},
     },
-    scheduler::Scheduler,
+    scheduler::{Scheduler, programs},
     wire::{End, Event, Fact, Kind, Reply, ServerExchange, Totals, mix},
 };
 use offers::Offers;
@@ -85,11 +85,14 @@ fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     }
 }
 
-fn learn_from_log(Scheduler { history: History { log, .. }, facts, .. }: &mut Scheduler) {
+fn learn_from_log(scheduler: &mut Scheduler) {
+    let needs_rival = programs::are_single_threaded(scheduler);
+    let Scheduler { history: History { log, .. }, facts, .. } = scheduler;
     if log.entries.len() >= ENTRIES_MAX {
         facts.learn(Fact::IsTooLong, "");
     }
-    if log.entries[log.set_up..].iter().any(|entry| entry.alternatives > 0) {
+    let matters = |entry: &Entry| !needs_rival || entry.kind == Kind::Choice || entry.rival > 0;
+    if log.entries[log.set_up..].iter().any(|entry| entry.alternatives > 0 && matters(entry)) {
         facts.learn(Fact::HasOrders, "");
     }
     if !log.panics.0.is_empty() {
@@ -118,7 +121,8 @@ fn events(scheduler: &mut Scheduler, devices: &Devices) -> Vec<Reply> {
     let event = |entry: &Entry, text: Option<&String>, exchange: Option<&ServerExchange>| {
         let &Entry { kind, step, nth, label, visit, site, address, origin, .. } = entry;
         let process = processes[entry.process as usize].name.clone();
-        let task = origin.local_task.checked_sub(1).map_or(&process, |task| &local_tasks[task as usize]).clone();
+        let of_program = |task: u32| format!("{}{}", programs::split_name(&process).0, local_tasks[task as usize]);
+        let task = origin.local_task.checked_sub(1).map_or_else(|| process.clone(), of_program);
         let (text, exchange, stack) =
             (text.cloned().unwrap_or_default(), exchange.cloned().unwrap_or_default(), origin.stack);
         Event { kind, step, process, task, nth, label, visit, site, address, stack, exchange, text }

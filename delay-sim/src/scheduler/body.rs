@@ -1,6 +1,6 @@
 //! The test's own function, as opposed to the tasks and threads that it starts.
 
-use super::Scheduler;
+use super::{Scheduler, programs::TEST};
 use crate::history::BODY;
 
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl Scheduler {
     /// The running process calls `block_on`.
     pub(crate) fn blocks_on(&mut self) {
         self.workloads.uses_runtime(self.processes[self.current].host, &mut self.facts);
-        let is_first = self.body.process.is_none() && self.me().polled_by.is_none();
+        let is_first = self.body.process.is_none() && self.me().polled_by.is_none() && self.me().program == TEST;
         if is_first || self.current == BODY && !self.is_body() {
             (self.body.process, self.body.depth) = (Some(self.current), 0);
         }

@@ -12,6 +12,7 @@ pub(crate) mod lateness;
 mod light;
 pub(crate) mod node_clock;
 mod overtime;
+pub(crate) mod programs;
 pub(crate) mod queue;
 mod recording;
 mod rivals;
@@ -117,6 +118,8 @@ pub(crate) struct Process {
     /// When its present wait times out.
     pub(crate) timeout: Option<u64>,
     pub(crate) host: usize,
+    /// The number of its program (`programs.rs`).
+    pub(crate) program: usize,
     pub(crate) has_ended: bool,
     /// What a thread has returned.
     pub(crate) result: usize,
@@ -147,6 +150,8 @@ pub(crate) enum Wait {
     Crash(usize),
     /// The arguments of `waitid`.
     Child(u32, u32, i32),
+    /// Until a simulated child of this program ends.
+    Program(usize),
     /// A caller of a scenario waits for its next call.
     Turn(usize),
     /// Until a racing caller has made its calls.
@@ -272,8 +277,8 @@ impl Scheduler {
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();
         let hash = mix_bytes(self.schedule.seed, &name);
-        let host = self.me().host;
-        self.processes.push(Process { name, hash, deviations, site, host, ..Process::default() });
+        let Process { host, program, .. } = *self.me();
+        self.processes.push(Process { name, hash, deviations, site, host, program, ..Process::default() });
         self.processes.len() - 1
     }
 
@@ -282,6 +287,11 @@ impl Scheduler {
             let thread = self.add(format!("{CALLER}{caller}"), Site::default());
             self.make_ready(thread);
             return thread;
+        }
+        let me = &self.processes[self.current];
+        if me.program != programs::TEST {
+            let name = programs::numbered(self, &format!("{}thread", programs::split_name(&me.name).0));
+            return programs::add_thread(self, name, (me.program, me.host), site);
         }
         let name = if self.threads == 0 { MAIN.to_owned() } else { format!("thread {}", self.threads) };
         self.facts.learn(Fact::HasBody, "");
@@ -444,16 +454,6 @@ impl Scheduler {
         self.workloads.disk_host(self.processes[self.current].host)
     }
 
-    /// The processes of `host` never run again.
-    pub(crate) fn stop_host(&mut self, host: usize) {
-        recording::narrate_exits(self, host);
-        for process in self.processes.iter_mut().filter(|process| process.host == host) {
-            (process.has_crashed, process.has_ended) = (true, true);
-        }
-        self.queue.retain(|process| !self.processes[process].has_crashed);
-        self.blocked.retain(|blocked| !self.processes[blocked.process].has_crashed);
-    }
-
     /// The running task takes a step in the workspace's code, or sends a request to a real server.
     pub(crate) fn note_work(&mut self) {
         self.body.work_of_others += u64::from(self.who() != (BODY, 0));
@@ -484,12 +484,14 @@ impl Scheduler {
         let count = self.processes.len();
         let me = self.me();
         me.children += 1;
-        let name = match me.name.split_once(' ') {
+        let (program, parent) = programs::split_name(&me.name);
+        let name = match parent.split_once(' ') {
             Some((_, path)) if path.len() > 16 => format!("task #{count}"),
             Some(("task", path)) => format!("task {path}.{}", me.children),
             Some((_, thread)) => format!("task t{thread}.{}", me.children),
             None => format!("task {}", me.children),
         };
+        let name = format!("{program}{name}");
         self.add(name, site)
     }
 }

@@ -1,6 +1,6 @@
 //! Writes the steps and events of the running process to the history.
 
-use super::Scheduler;
+use super::{Process, Scheduler};
 use crate::{
     history::{
         Who,
@@ -10,11 +10,11 @@ use crate::{
     wire::{Act, Addresses, Deviation, Fault, Kind, ServerExchange, Site},
 };
 
-/// Logs that the processes of `host` end in a crash, so that no report lists them as waiting.
-pub(super) fn narrate_exits(scheduler: &mut Scheduler, host: usize) {
+/// Logs that the `wanted` processes are stopped for good, so that no report lists them as waiting.
+pub(super) fn narrate_exits(scheduler: &mut Scheduler, wanted: impl Fn(&Process) -> bool) {
     let running = scheduler.current;
     for process in 0..scheduler.processes.len() {
-        if scheduler.processes[process].host == host && !scheduler.processes[process].has_ended {
+        if wanted(&scheduler.processes[process]) && !scheduler.processes[process].has_ended {
             scheduler.current = process;
             scheduler.narrate(Kind::Exits, Site::default(), 0);
         }

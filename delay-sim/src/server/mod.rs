@@ -15,12 +15,16 @@ use crate::{
     access::{ACCESS_ENV, Access, CONFINED_ENV},
     calls::{allocator, confined, wrap},
     history::labels::Functions,
+    loader::{Loader, map_for_good},
     machine::{frames, gates, heap, processors, snapshot},
     places::{PLACES_ENV, Places},
     real::{assembly, driver, guard},
-    scheduler::Scheduler,
-    turns::Sim,
-    wire::{ASSEMBLY_EXTENSION, End, FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule},
+    scheduler::{Scheduler, programs::TEST},
+    turns::{Sim, programs},
+    wire::{
+        ASSEMBLY_EXTENSION, End, FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule,
+        executable::{EXECUTABLES_ENV, Executable, PADDING_EXTENSION},
+    },
 };
 use libc::c_char;
 use runner::Server;
@@ -55,6 +59,7 @@ unsafe extern "C" fn start(_: i32, arguments: *const *const c_char) {
     let result = match env::var_os(PRELOAD_ENV) {
         None => start_anew(arguments),
         Some(before) => {
+            let preloaded = env::var_os("LD_PRELOAD").unwrap_or_default();
             if before.is_empty() {
                 env::remove_var("LD_PRELOAD");
             } else {
@@ -62,13 +67,22 @@ unsafe extern "C" fn start(_: i32, arguments: *const *const c_char) {
             }
             env::remove_var(MAP_ENV);
             env::remove_var(PRELOAD_ENV);
-            serve(&map)
+            serve(&map, preloaded.as_bytes().split(|byte| *byte == b':').next().unwrap_or_default())
         }
     };
     if let Err(error) = result {
         eprintln!("the simulator cannot run: {error}");
         libc::_exit(1);
     }
+}
+
+/// A name of the `library` for `LD_PRELOAD`, in which spaces and colons separate the paths.
+fn preloadable(library: &Path) -> io::Result<OsString> {
+    if !library.as_os_str().as_bytes().iter().any(|byte| b" :".contains(byte)) {
+        return Ok(library.into());
+    }
+    // SAFETY: the call takes no pointer. Unlike the original, the copy stays open across `exec`.
+    Ok(format!("/proc/{}/fd/{}", std::process::id(), unsafe { libc::dup(File::open(library)?.into_raw_fd()) }).into())
 }
 
 /// Executes the program again with this library before libc. That works alike with every linker, and reaches shared libraries too.
@@ -78,13 +92,12 @@ unsafe extern "C" fn start(_: i32, arguments: *const *const c_char) {
 unsafe fn start_anew(arguments: *const *const c_char) -> io::Result<()> {
     let mut library: libc::Dl_info = mem::zeroed();
     libc::dladdr(start as *const _, &raw mut library);
-    let mut path = OsStr::from_bytes(CStr::from_ptr(library.dli_fname).to_bytes()).to_owned();
-    // These separate the paths in the variable.
-    if path.as_bytes().iter().any(|byte| b" :".contains(byte)) {
-        path = format!("/proc/{}/fd/{}", std::process::id(), libc::dup(File::open(path)?.into_raw_fd())).into();
-    }
+    let simulator = preloadable(OsStr::from_bytes(CStr::from_ptr(library.dli_fname).to_bytes()).as_ref())?;
+    // The thread-locals of the padding have to follow those of the test binary, so that library comes first.
+    let list = env::var_os(EXECUTABLES_ENV).filter(|_| cfg!(target_arch = "x86_64"));
+    let padding = list.map(|list| preloadable(&Path::new(&list).with_extension(PADDING_EXTENSION))).transpose()?;
     let before = env::var_os("LD_PRELOAD").unwrap_or_default();
-    env::set_var("LD_PRELOAD", [path, before.clone()].join(&OsString::from(":")));
+    env::set_var("LD_PRELOAD", [padding.unwrap_or_default(), simulator, before.clone()].join(&OsString::from(":")));
     env::set_var(PRELOAD_ENV, before);
     // Addresses seed some hashers. A container may forbid this; then they are equal within one search only.
     libc::personality((libc::personality(0xffff_ffff) | libc::ADDR_NO_RANDOMIZE) as u64);
@@ -97,12 +110,29 @@ fn parse(request: &str) -> io::Result<(Schedule, Limits)> {
     Schedule::from_request(request).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
-fn read_functions(map: &Path) -> io::Result<&'static Functions> {
+/// Reads the list of the workspace's executables, if there is one, and returns those executables.
+///
+/// # Safety
+/// The caller is the main thread, before `main`.
+unsafe fn prepare_loader(padding: &[u8]) -> io::Result<&'static [Executable]> {
+    let Some(list) = env::var_os(EXECUTABLES_ENV) else { return Ok(&[]) };
+    env::remove_var(EXECUTABLES_ENV);
+    let executables = Executable::parse_list(&fs::read_to_string(list)?).ok_or(io::ErrorKind::InvalidData)?;
+    let loader = Loader::new(executables, &frames::image(), padding);
+    frames::set_program_maps(loader.arena.start, files_of(&loader.executables, Executable::CODE_MAP));
+    Ok(&loader.executables)
+}
+
+/// For each of the `executables`, its first site and its file with this `name`. One that cannot be loaded has no such file.
+fn files_of(executables: &[Executable], name: &str) -> Vec<(u32, &'static [u8])> {
+    executables.iter().map(|it| (it.origin.first_site, map_for_good(&it.file(name)).unwrap_or_default())).collect()
+}
+
+fn read_functions(map: &Path, executables: &[Executable]) -> io::Result<&'static Functions> {
     let has_map = !map.as_os_str().is_empty();
-    let text = has_map.then(|| fs::read_to_string(map.with_extension(FUNCTIONS_EXTENSION))).transpose()?;
-    let lines = text.unwrap_or_default().leak().lines();
-    let functions = lines.filter_map(|line| line.split_once(' ').and_then(|(at, name)| Some((at.parse().ok()?, name))));
-    Ok(Box::leak(Box::new(Functions::new(functions.collect()))))
+    let of_test = has_map.then(|| map_for_good(&map.with_extension(FUNCTIONS_EXTENSION))).transpose()?;
+    let lists = [vec![(0, of_test.unwrap_or_default())], files_of(executables, Executable::FUNCTIONS)].concat();
+    Ok(Box::leak(Box::new(Functions::new(lists))))
 }
 
 fn access() -> Access {
@@ -110,11 +140,11 @@ fn access() -> Access {
     text.as_deref().and_then(Access::parse).unwrap_or_default()
 }
 
-/// Returns at the start of each execution.
+/// Returns at the start of each execution. `padding` is the name under which the loader's padding library was preloaded.
 ///
 /// # Safety
 /// The caller is the main thread, before `main`.
-unsafe fn serve(map: &OsStr) -> io::Result<()> {
+unsafe fn serve(map: &OsStr, padding: &[u8]) -> io::Result<()> {
     let refusal_file = env::var_os(CONFINED_ENV);
     if let Some(file) = env::var_os(PLACES_ENV) {
         guard::install(Places::parse(&fs::read(file)?).ok_or(io::ErrorKind::InvalidData)?, refusal_file.is_some());
@@ -125,7 +155,7 @@ unsafe fn serve(map: &OsStr) -> io::Result<()> {
     }
     // A fast build has no map.
     frames::set_map(if map.is_empty() { Vec::new() } else { fs::read(map)? });
-    let functions = read_functions(map.as_ref())?;
+    let functions = read_functions(map.as_ref(), prepare_loader(padding)?)?;
     // A snapshot relies on one arena, since it checks only the total size of the mappings. Threads take turns, so one is enough.
     libc::mallopt(libc::M_ARENA_MAX, 1);
     signals::catch();
@@ -221,6 +251,9 @@ unsafe extern "C" {
 unsafe extern "C" fn at_exit(status: i32, _: usize) {
     // The simulator stays entered, so that the runner's own calls go to libc.
     if let Some(mut sim) = Sim::enter() {
+        if sim.scheduler.me().program != TEST {
+            programs::needs_real_process(&mut sim, "exits through a library");
+        }
         sim.answer();
         if status == 0 {
             runner::go_on();

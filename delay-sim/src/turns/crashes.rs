@@ -3,7 +3,7 @@
 //! The crash of a workload that shares threads with its test is *deferred* (`scheduler/workloads.rs`). The crash only chooses the state
 //! of the disk, and everything runs on. Once the workload has ended, its later changes are undone and the files get that state.
 
-use super::{Sim, incident::Faults};
+use super::{Sim, incident::Faults, programs};
 use crate::{
     devices::{disk::crash::Crash, fault_points::Before, incident::Call, outages::Outage},
     machine::frames,
@@ -75,6 +75,7 @@ impl Node<'_> {
         };
         self.sim.after_restoring(result);
         close_all(self.sim.scheduler, &mut self.sim.devices.kernel, host);
+        programs::end_with_host(self.sim, host);
         self.sim.devices.hosts.crash(self.sim.scheduler, host);
         let Sim { scheduler, devices, .. } = &mut *self.sim;
         devices.outages.end(scheduler, &mut devices.kernel, &devices.hosts, Site::default(), |outage, _| {
@@ -101,9 +102,13 @@ impl Node<'_> {
 }
 
 impl Sim {
-    /// The running node may crash here. If so, this returns only if the crash is deferred.
+    /// The running node may crash here, and the running program may be killed. If so, this returns only if the crash is deferred.
     pub(crate) fn crash_point(&mut self, before: Before) {
         if before != Before::Output {
+            if self.programs.child().is_some() && self.devices.fault_points.chooses_kill(self.scheduler, frames::site())
+            {
+                programs::end_running(self, libc::SIGKILL, None);
+            }
             let host = self.scheduler.me().host;
             self.scheduler.workloads.uses_disk(host, &mut self.scheduler.facts);
             Faults::of(self)

@@ -1,6 +1,6 @@
 //! The steps before calls on files.
 
-use super::{Sim, incident::Faults};
+use super::{Sim, conflicts::touch_file, incident::Faults};
 use crate::{
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
@@ -17,25 +17,25 @@ use std::{
 };
 
 impl Sim {
-    /// The step before a call on the file at `path`. One address stands for all files, so any two such calls conflict.
-    pub(crate) fn before_file_use(&mut self, path: impl FnOnce() -> PathBuf) {
+    /// The step before a call that reads or changes the file at `path`.
+    pub(crate) fn before_file_use(&mut self, usage: Use, path: impl Fn() -> PathBuf) {
         self.scheduler.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.scheduler.me().is_at_file_call = false;
-        narrate_file(self.scheduler, path);
-        self.touch(FILES, Use::Write);
+        narrate_file(self.scheduler, &path);
+        touch_file(self, path, usage);
     }
 
     /// The same for a call that changes the disk. The running node may also crash here.
-    pub(crate) fn before_file_change(&mut self, path: impl FnOnce() -> PathBuf) {
-        self.before_file_use(path);
+    pub(crate) fn before_file_change(&mut self, path: impl Fn() -> PathBuf) {
+        self.before_file_use(Use::Write, path);
         narrate_file_change(self.scheduler);
         self.crash_point(Before::FileCall);
     }
 
     /// The same for the sync of an `inode`, or of all.
-    pub(crate) fn before_sync(&mut self, inode: Option<Inode>, path: impl FnOnce() -> PathBuf) {
-        self.before_file_use(path);
+    pub(crate) fn before_sync(&mut self, inode: Option<Inode>, path: impl Fn() -> PathBuf) {
+        self.before_file_use(Use::Write, path);
         self.crash_point(Before::Sync(inode));
     }
 
@@ -50,8 +50,8 @@ impl Sim {
     }
 
     /// The step before a call whose result depends on what is on the disk.
-    pub(crate) fn before_looking_at_files(&mut self, path: impl FnOnce() -> PathBuf) {
-        self.before_file_use(path);
+    pub(crate) fn before_looking_at_files(&mut self, path: impl Fn() -> PathBuf) {
+        self.before_file_use(Use::Read, path);
         self.looks_at_files();
     }
 

@@ -11,11 +11,14 @@
 #![expect(unsafe_code, reason = "see above")]
 
 pub(crate) mod callers;
+pub(crate) mod conflicts;
 pub(crate) mod crashes;
 pub(crate) mod files;
 pub(crate) mod incident;
 pub(crate) mod memory;
+pub(crate) mod programs;
 mod steps;
+pub(crate) mod threads;
 mod waits;
 pub(crate) mod workers;
 
@@ -36,6 +39,7 @@ use crate::{
         guard,
         output::Output,
         outside::{Outside, children},
+        programs::Programs,
     },
     scheduler::{Scheduler, ShortTurn},
     wire::{End, Fact},
@@ -64,6 +68,7 @@ struct State {
     outside: Outside,
     epochs: Epochs,
     output: Output,
+    programs: Programs,
     threads: Threads,
 }
 
@@ -76,6 +81,7 @@ pub(crate) struct Sim {
     pub(crate) outside: &'static mut Outside,
     pub(crate) epochs: &'static mut Epochs,
     pub(crate) output: &'static mut Output,
+    pub(crate) programs: &'static mut Programs,
     pub(crate) threads: &'static mut Threads,
     gate: &'static Gate,
     is_forked: bool,
@@ -102,6 +108,7 @@ impl Sim {
             epochs: Epochs::new(schedule, &access),
             outside: Outside::new(access, *limits),
             output: Output::default(),
+            programs: Programs::default(),
             threads: Threads::new(gate),
             scheduler,
         });
@@ -125,9 +132,9 @@ impl Sim {
     #[inline]
     pub(crate) unsafe fn join(gate: &'static Gate) -> Self {
         // SAFETY: the state exists once there is a gate, and the caller is its only user.
-        let State { scheduler, devices, memory, files, outside, epochs, output, threads } =
+        let State { scheduler, devices, memory, files, outside, epochs, output, programs, threads } =
             unsafe { &mut *STATE.load(Ordering::Relaxed) };
-        Self { scheduler, devices, memory, files, outside, epochs, output, threads, gate, is_forked: false }
+        Self { scheduler, devices, memory, files, outside, epochs, output, programs, threads, gate, is_forked: false }
     }
 
     /// Replaces the references to the state, which other code has used in the meantime.
@@ -160,7 +167,8 @@ impl Sim {
         // An atomic operation between a failed call and the reading of errno must not change it.
         let errno = errno();
         let process = self.next_process();
-        let next = self.threads.gate_of(self.scheduler, &self.devices.tasks.workers, process);
+        self.programs.switch_to(self.devices.kernel.table(), self.scheduler.processes[process].program);
+        let next = self.threads.gate_of(self.scheduler, &self.devices.tasks.workers, self.programs, process);
         if !ptr::eq(next, self.gate) {
             self.memory.switch_to(memory::thread_key(next));
             self.gate.hand_over(next);

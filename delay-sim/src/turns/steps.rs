@@ -1,6 +1,6 @@
 //! The step before an operation, at which other processes may run first.
 
-use super::Sim;
+use super::{Sim, conflicts::Subject};
 use crate::{
     history::races::{Touch, Use},
     machine::frames::{self, Call},
@@ -40,6 +40,9 @@ impl Sim {
             self.devices.children.may_race_with_child(self.scheduler);
         }
         self.scheduler.touch_word(Touch { address, usage, read: None }, line);
+        if address <= SOCKETS && self.programs.child().is_some() {
+            Subject::Life(self.programs.running).touch(self, Use::Read);
+        }
     }
 
     /// The workspace's line at `site`, if the present operation can make that line overlap with another; or else 0.

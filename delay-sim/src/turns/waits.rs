@@ -47,8 +47,11 @@ impl Sim {
     }
 
     /// Passes on the result of a call that has made room, or let go of something. It `is_real` if it was on a real socket or pipe.
-    pub(crate) fn made_room<T>(&mut self, is_real: bool, result: T) -> T {
-        self.touch(SOCKETS, Use::Write);
+    /// With programs, only a call `on_socket` conflicts with those on other sockets (`conflicts.rs`).
+    pub(crate) fn made_room<T>(&mut self, on_socket: bool, is_real: bool, result: T) -> T {
+        if on_socket || !self.programs.are_in_use() {
+            self.touch(SOCKETS, Use::Write);
+        }
         self.scheduler.wake(usize::MAX, |wait| *wait == Wait::Release);
         if is_real {
             self.delivered(result)

@@ -10,6 +10,7 @@ use super::Sim;
 use crate::{
     devices::{tasks::Tasks, workers::Workers},
     machine::gates::{self, Gate},
+    real::programs::Programs,
     scheduler::{Scheduler, Wait},
     wire::Explorer,
 };
@@ -59,7 +60,13 @@ impl Threads {
     }
 
     /// The thread that runs `process`. A task that begins a poll gets an idle worker of its runtime, or a new one.
-    pub(super) fn gate_of(&mut self, scheduler: &Scheduler, workers: &Workers, process: usize) -> &'static Gate {
+    pub(super) fn gate_of(
+        &mut self,
+        scheduler: &Scheduler,
+        workers: &Workers,
+        programs: &mut Programs,
+        process: usize,
+    ) -> &'static Gate {
         self.gates.entry(process).or_insert_with(|| {
             let runtime = scheduler.processes[process].job.map_or(0, |job| job.runtime);
             let idle = self.idle_workers.entry(runtime).or_default();
@@ -69,7 +76,9 @@ impl Threads {
             let changes_worker = settings.explorer == Explorer::Prr || settings.checks_memory();
             let is_last = idle.len() == 1 && workers.borrows_threads(runtime);
             let from_end = if changes_worker && !is_last { 2 } else { 1 };
-            idle.len().checked_sub(from_end).map_or_else(|| start_worker(self.stacks[&runtime]), |at| idle.remove(at))
+            idle.len()
+                .checked_sub(from_end)
+                .map_or_else(|| start_worker(programs, self.stacks[&runtime]), |at| idle.remove(at))
         })
     }
 
@@ -123,10 +132,12 @@ impl Sim {
     }
 }
 
-fn start_worker(bytes: usize) -> &'static Gate {
+fn start_worker(programs: &mut Programs, bytes: usize) -> &'static Gate {
     let work = Box::new(|gate| {
         // SAFETY: the body of a thread runs at its first turn.
         let mut sim = unsafe { Sim::join(gate) };
+        // SAFETY: this is that first turn, and a runtime belongs to one program.
+        unsafe { sim.programs.begin_thread() };
         loop {
             sim.poll_task();
         }
@@ -134,5 +145,7 @@ fn start_worker(bytes: usize) -> &'static Gate {
     // SAFETY: the attributes are initialised.
     let worker =
         unsafe { gates::with_stack_size(bytes + SPARE_STACK_BYTES, |attributes| gates::spawn(attributes, work)) };
-    worker.expect("the simulator cannot start one more thread").1
+    let gate = worker.expect("the simulator cannot start one more thread").1;
+    programs.add_gate(gate);
+    gate
 }

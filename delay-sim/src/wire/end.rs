@@ -22,6 +22,8 @@ named! {
         WantsServer = "wants-server",
         /// The program starts a child process, which may be meant to listen on a port that is free only in the simulation.
         WantsRealPorts = "wants-real-ports",
+        /// A simulated program needs something that only a real process has. The text says what, and names the program.
+        WantsRealChildren = "wants-real-children",
         /// A named server takes no connection. The text is the address and the error.
         ServerIsDown = "server-is-down",
         /// A call, such as the start of a child, needs real files and not the stand-ins of a rehearsal.

@@ -71,8 +71,10 @@ named! {
         Overlaps = "overlaps",
         /// A task was late. With the milliseconds.
         IsLate = "is-late",
-        /// The test has started a child process.
+        /// The test has started a real child process. With the reasons why those children were not simulated, each before a tab.
         HasChildren = "has-children",
+        /// The test has started a simulated program. With the names of the executables, each before a tab.
+        HasPrograms = "has-programs",
         /// A child process may have run at the same time as a node: the test has started, signalled or waited for a child after its
         /// first node began, or a child was still there at the end. Such a test gets no random incidents.
         HasLastingChild = "has-lasting-child",

@@ -5,6 +5,7 @@
 mod code;
 mod control;
 mod end;
+pub mod executable;
 mod facts;
 mod hash;
 pub mod hook;

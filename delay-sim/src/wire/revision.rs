@@ -105,6 +105,8 @@ pub enum Rule {
     Placeholders,
     /// A finished thread's stack serves a later thread, and the number of threads has a limit. In older traces each thread has new addresses.
     ThreadReuse,
+    /// The workspace's executables run inside the simulation. In older traces every child process is real.
+    Programs,
 }
 
 impl Rule {
@@ -141,7 +143,7 @@ impl Rule {
             | Self::SimulatedWakers
             | Self::FreedMemory
             | Self::SpinLocks => 6,
-            Self::Placeholders | Self::ThreadReuse => 7,
+            Self::Placeholders | Self::ThreadReuse | Self::Programs => 7,
         }
     }
 }

@@ -38,6 +38,7 @@ named! {
         IoError = "io-error",
         PartialPartition = "partial-partition",
         Pause = "pause",
+        Kill = "kill",
     }
 }
 
@@ -111,6 +112,8 @@ pub struct Settings {
     pub scenario: Option<Scenario>,
     /// A schedule with an incident has no deviations.
     pub incident: Option<Incident>,
+    /// The names of the executables that run as real processes, or [`Self::ALL_BINARIES`].
+    pub real_binaries: Vec<String>,
 }
 
 impl Default for Settings {
@@ -123,6 +126,14 @@ impl Settings {
     /// What the text begins with. Saved traces hold it, also those of tests without tokio.
     pub const PREFIX: &str = "tokio ";
 
+    /// Stands for every executable in [`Self::real_binaries`].
+    pub const ALL_BINARIES: &str = "*";
+
+    /// Whether the executable with this `name` has to run as a real process.
+    pub fn keeps_real(&self, name: &str) -> bool {
+        self.real_binaries.iter().any(|real| real == name || real == Self::ALL_BINARIES)
+    }
+
     /// Settings for a new search, still without a date.
     pub fn new(switches: Vec<Switch>, faults: Vec<(Fault, u32)>) -> Self {
         Self {
@@ -133,6 +144,7 @@ impl Settings {
             date: None,
             scenario: None,
             incident: None,
+            real_binaries: Vec::new(),
         }
     }
 
@@ -186,6 +198,7 @@ impl fmt::Display for Settings {
             write!(f, " revision={}", self.revision)?;
         }
         self.date.map_or(Ok(()), |date| write!(f, " date={date}"))?;
+        self.real_binaries.iter().try_for_each(|name| write!(f, " real={name}"))?;
         self.incident.as_ref().map_or(Ok(()), |incident| write!(f, " incident={incident}"))?;
         self.scenario.as_ref().map_or(Ok(()), |scenario| write!(f, " race={scenario}"))
     }
@@ -204,6 +217,7 @@ impl FromStr for Settings {
                 None => settings.switches.push(word.parse()?),
                 Some(("revision", number)) => settings.revision = number.parse().map_err(invalid)?,
                 Some(("date", seconds)) => settings.date = Some(seconds.parse().map_err(invalid)?),
+                Some(("real", name)) => settings.real_binaries.push(name.to_owned()),
                 Some(("race", scenario)) => settings.scenario = Some(scenario.parse()?),
                 Some(("incident", incident)) => settings.incident = Some(incident.parse()?),
                 Some(_) => settings.faults.push(parse_fault(word)?),

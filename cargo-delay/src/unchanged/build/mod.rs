@@ -1,6 +1,7 @@
 //! Builds the simulator, and the user's tests against it, in a target directory of their own.
 
 mod dep_info;
+mod executables;
 pub(super) mod fast;
 mod libraries;
 pub(crate) mod lockfile;
@@ -16,14 +17,21 @@ use crate::{
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
 };
+use executables::Executables;
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
 use simulator::Simulator;
-use std::{collections::BTreeSet, ffi::OsString, path::Path};
+use std::{
+    collections::BTreeSet,
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
 
 /// The result of a build.
 pub(super) struct Built {
     pub(super) binaries: Vec<TestBinary>,
+    /// The file that lists the workspace's executables, if the build has any.
+    pub(super) executables: Option<PathBuf>,
     /// The locked version of tokio, if the binaries have a newer one.
     pub(super) replaced_tokio: Option<String>,
     /// The crates that are optimised. `None` in the build for `--check-memory`, which optimises no crate.
@@ -74,6 +82,9 @@ pub(super) fn build(
             eprintln!("note: {} is a procedural macro, whose unit tests are left out", binary.id);
         }
     }
+    // The fast build replaces the executables at cargo's paths, so they are read before that.
+    let libraries: Vec<String> = products.libraries.keys().cloned().collect();
+    let executables = Executables { workspace, kind, libraries: &libraries }.prepare(&products.programs)?;
     let slow: Vec<_> = binaries.iter().filter(|binary| arguments.slow.binaries.contains(&binary.id)).collect();
     let build_fast = || fast::build(workspace, &slow, arguments, |it| cargo(BuildKind::Fast, it));
     if !slow.is_empty() && BuildKind::Fast.with_heartbeat(output, build_fast).is_err() {
@@ -90,7 +101,8 @@ pub(super) fn build(
         replaced_tokio: lockfile.replaced_tokio.clone(),
         // The build may have added to the list.
         hot_crates: (kind == BuildKind::Ordinary).then(|| optimise::listed(directory)),
-        libraries: products.libraries.into_keys().collect(),
+        libraries,
+        executables,
         memory_hooks,
     })
 }

@@ -15,6 +15,7 @@ mod lookahead;
 mod pasted_test;
 mod plain_run;
 mod profile;
+mod real_children;
 mod saved_directory;
 mod saved_incident;
 mod server;
@@ -31,6 +32,7 @@ use crate::suite::job::Job;
 use delay_formats::protocol::{
     self, Command, Emitter, ErrorKind, Event, Finished, Overrides, Progress, REQUEST_ENV, Request, Started, Verdict,
 };
+use real_children::NeedsRealChildren;
 use session::{Ended, Session};
 use std::{env, io, path::PathBuf, process::ExitCode, time::Instant};
 
@@ -78,7 +80,12 @@ fn serve(job: &'static Job, emitter: &'static Emitter) -> io::Result<(Ended, Pro
         Command::Replay { trace } => session.replay(trace.as_ref()),
         Command::Follow { trace, to } => session.follow(trace.as_ref(), to.as_ref()),
         Command::Test | Command::Reach | Command::Check { .. } => {
-            session.test().and_then(|it| session.write_outputs(it))
+            let mut ended = session.test();
+            if let Some(why) = ended.as_ref().err().and_then(NeedsRealChildren::reason) {
+                session = session.with_real_children(why, &overrides)?;
+                ended = session.test();
+            }
+            ended.and_then(|it| session.write_outputs(it))
         }
     };
     let ended = match ended {

@@ -5,6 +5,7 @@ use super::{
     gateway::Gateway,
     lazy_names::LazyNames,
     lookahead::Lookahead,
+    real_children::NeedsRealChildren,
     sharing,
     symptom::symptom,
     user_files::{Holder, Next, UserFiles, WorkspaceLock},
@@ -25,7 +26,7 @@ use delay_formats::{
 use delay_sim::{
     access::ACCESS_ENV,
     places::PLACES_ENV,
-    wire::{Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, THREADS_MAX},
+    wire::{Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, THREADS_MAX, executable::EXECUTABLES_ENV},
 };
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -86,6 +87,7 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
     let mut command = command(job, binary, through);
     // The map of the code describes only the ordinary binary.
     command.env(MAP_ENV, if binary == job.binary { &job.map } else { Path::new("") });
+    command.envs(job.executables.iter().map(|list| (EXECUTABLES_ENV, list)));
     // Nodes need the package `delay-tokio`, which also sets this field.
     command.envs(job.denies_all.then_some((NODES_ENV, "1")));
     // These would cost time in every execution, change its steps, or leave files for failing schedules.
@@ -212,6 +214,9 @@ impl Runner for Server {
 
     fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
         let mut execution = self.execute(schedule, limits, allowed)?;
+        if let Some(why) = execution.ended_by(End::WantsRealChildren) {
+            NeedsRealChildren::check(&execution, why)?;
+        }
         if let Some(site) = execution.ended_by(End::TooManyThreads) {
             let place = self.names.get(self.job)?.place(site.parse().unwrap_or_default());
             let place = if place.is_empty() { place } else { format!("; they are started at {place}") };

@@ -72,6 +72,20 @@ impl Session {
         Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names, is_postponed: false })
     }
 
+    /// A session that knows nothing of this one's executions, and whose child processes are all real for the reason `why`.
+    pub(super) fn with_real_children(self, why: String, flags: &Overrides) -> io::Result<Self> {
+        let Self { job, emitter, driver, reported, .. } = self;
+        let Server { scratch, request, terms, .. } = &driver.runner;
+        let (scratch, request, terms) = (scratch.clone(), request.clone(), terms.clone());
+        // The old server has to give up its locks and its files first.
+        drop(driver);
+        let mut new = Self { reported, ..Self::start(job, emitter, flags, &scratch)? };
+        (new.driver.runner.request, new.driver.runner.terms, new.driver.outside.real_children) =
+            (request, terms, Some(why));
+        new.driver.runner.renew_deadline();
+        Ok(new)
+    }
+
     /// Asks the runner to start the test again in a later round, after any better build that the test asks for.
     pub(super) fn postpone(&mut self, hot_crates: Vec<String>, needs_fast_build: bool) {
         self.is_postponed = true;

@@ -5,6 +5,7 @@
 
 use super::{
     plain_run::{HANGS_AFTER, Plain},
+    real_children::NeedsRealChildren,
     session::{Ended, Session},
 };
 use delay_driver::{
@@ -103,6 +104,12 @@ impl Session {
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
         if let Some(ended) = self.refused() {
             return Ok(ended);
+        }
+        if let Outcome::Unknown(why) = &first.outcome
+            && first.end != End::Cut
+            && !self.driver.runner.is_interrupted()
+        {
+            NeedsRealChildren::check(first, &format!("with simulated children, {why}"))?;
         }
         let shorter = self.stuck_sooner(default, first)?;
         let first = shorter.as_deref().unwrap_or(first);

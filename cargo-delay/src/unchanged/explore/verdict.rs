@@ -1,9 +1,13 @@
 //! Has the driver explore a test, and turns what comes of that into the test's result.
 
-use super::session::{Ended, Session};
+use super::{
+    real_children::NeedsRealChildren,
+    session::{Ended, Session},
+};
 use crate::unchanged::settings_file::FILE;
 use delay_driver::{
     alone,
+    driver::Runner as _,
     execution::Execution,
     minimise::Finding,
     phases,
@@ -104,8 +108,11 @@ impl Session {
 
     /// The settings that the user has asked for, without the checks of memory if this binary cannot have them.
     fn requested_settings(&self) -> io::Result<Settings> {
-        let settings =
+        let mut settings =
             Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
+        if self.driver.outside.real_children.is_some() {
+            settings.real_binaries = vec![Settings::ALL_BINARIES.to_owned()];
+        }
         Ok(Risk::excluded(Risk::MEMORY.iter().filter(|_| self.job.memory_obstacle.is_some()), &settings))
     }
 
@@ -139,7 +146,15 @@ impl Session {
                 Ok(self.inconclusive(&format!("not explored: it passes at first and fails when run again; {cause}")))
             }
             Stop::DefaultDoesNotPass(schedule, execution) | Stop::FailsInRealTime(schedule, execution) => {
-                self.triage(&schedule, &execution)
+                let ended = self.triage(&schedule, &execution)?;
+                let is_open = matches!(ended.verdict, Verdict::Unfinished | Verdict::Error { .. });
+                if let Some(cause) =
+                    ended.details.lines().next().filter(|_| is_open && !self.driver.runner.is_interrupted())
+                {
+                    let cause = cause.trim_start_matches("not explored: ");
+                    NeedsRealChildren::check(&execution, &format!("with simulated children, {cause}"))?;
+                }
+                Ok(ended)
             }
             Stop::RacesEarly(finding, why) => {
                 self.report_risks(slice::from_ref(&finding))?;

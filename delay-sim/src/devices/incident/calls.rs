@@ -53,7 +53,7 @@ impl Call {
             Fault::Duplicate => self.admits(Disruption::Duplicate),
             Fault::Partition | Fault::PartialPartition => self.peer().is_some_and(|peer| peer != host),
             Fault::Crash | Fault::Pause => hosts.is_node(host) || self.peer().is_some_and(|peer| hosts.is_node(peer)),
-            Fault::IoError => false,
+            Fault::IoError | Fault::Kill => false,
         }
     }
 }

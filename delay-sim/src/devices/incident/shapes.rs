@@ -78,7 +78,7 @@ impl Shapes<'_> {
             (Fault::Drop, _) if matches!(call, Call::Lookup(_)) => Disruption::FailedLookup,
             (Fault::Drop, true) if matches!(call, Call::Connect(_)) => Disruption::NoAnswer,
             (Fault::Drop, true) if matches!(call, Call::Send(..)) => Disruption::LostWrite,
-            (Fault::Drop | Fault::IoError, _) => Disruption::Drop,
+            (Fault::Drop | Fault::IoError | Fault::Kill, _) => Disruption::Drop,
             (Fault::Duplicate, _) => Disruption::Duplicate,
             (Fault::Partition, _) => Disruption::Partition,
             (Fault::PartialPartition, true) => Disruption::OneWayCut,
@@ -96,7 +96,7 @@ impl Shapes<'_> {
             ends.reverse();
         }
         match fault {
-            Fault::Drop | Fault::Duplicate | Fault::IoError => return injection,
+            Fault::Drop | Fault::Duplicate | Fault::IoError | Fault::Kill => return injection,
             Fault::Partition => injection.groups = self.groups(ends, phase),
             Fault::PartialPartition => injection.groups = ends.map(|host| vec![self.hosts.name(host).to_owned()]),
             // The peer is struck when it reacts to this message.

@@ -46,6 +46,11 @@ pub(crate) fn descriptor_path(fd: i32) -> PathBuf {
     format!("/proc/self/fd/{fd}").into()
 }
 
+/// The descriptor whose [`descriptor_path`] is `path`.
+pub(crate) fn descriptor_of(path: &Path) -> Option<i32> {
+    path.to_str()?.strip_prefix("/proc/self/fd/")?.parse().ok()
+}
+
 fn raise_descriptor_limit() {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: both calls get a pointer to a local.

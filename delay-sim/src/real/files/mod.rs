@@ -32,7 +32,7 @@ use crate::{
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
-pub(crate) use inodes::descriptor_path;
+pub(crate) use inodes::{descriptor_of, descriptor_path};
 use libc::c_char;
 use locks::Locks;
 use std::{
@@ -431,13 +431,25 @@ pub(crate) fn own_socket(scheduler: &mut Scheduler, kernel: &mut KernelDevice, f
     fd
 }
 
+/// Closes `fd` in the table and in the real kernel, and returns the result of `close`.
+pub(crate) fn close(scheduler: &mut Scheduler, kernel: &mut KernelDevice, locks: &Locks, fd: i32) -> i32 {
+    if kernel.descriptors.get(fd).is_some_and(|it| it.lock.is_some()) {
+        locks.close(fd);
+    }
+    let is_placeholder = kernel.descriptors.is_placeholder(fd);
+    kernel.now(scheduler).close(fd);
+    kernel.table().spares.extend(is_placeholder.then_some(fd));
+    // SAFETY: the call takes no pointer.
+    if is_placeholder { 0 } else { unsafe { libc::close(fd) } }
+}
+
 /// The sockets and files of `host` close, as those of a process that is killed.
 pub(crate) fn close_all(scheduler: &mut Scheduler, kernel: &mut KernelDevice, host: usize) {
     kernel.now(scheduler).kill(host);
     let owned = kernel.descriptors.iter().filter(|(_, descriptor)| descriptor.owner == Some(host));
     for fd in owned.map(|(fd, _)| fd).collect::<Vec<_>>() {
         // SAFETY: the descriptor stays open for its owner, as a copy of /dev/null.
-        unsafe { libc::dup2(libc::STDIN_FILENO, fd) };
+        unsafe { libc::dup2(kernel.descriptors.null, fd) };
         kernel.table().kill(fd, libc::S_IFCHR);
     }
 }

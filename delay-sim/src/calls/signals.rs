@@ -1,0 +1,122 @@
+//! Signals from and to programs. Each program has its own handlers, and no real signal is involved.
+
+use super::programs::check_child_signal;
+use crate::{
+    history::races::Use,
+    machine::{errno::fail, frames},
+    real::programs::Programs,
+    scheduler::programs::{self, TEST},
+    turns::{
+        Sim,
+        conflicts::Subject,
+        programs::{Target, call_handler, end_running, needs_real_process, real_action},
+    },
+    wire::{Fact, Kind, Relevance, SOCKETS},
+};
+
+/// The highest number of a signal.
+const SIGNAL_MAX: i32 = 64;
+
+/// Such as `SIGTERM`, or `signal 40`.
+fn name(signal: i32) -> String {
+    const NAMES: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM";
+    let known = NAMES.split(' ').zip(1..).find(|(_, number)| *number == signal);
+    known.map_or(format!("signal {signal}"), |(name, _)| format!("SIG{name}"))
+}
+
+fn step(sim: &mut Sim) {
+    sim.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), SOCKETS);
+}
+
+/// `kill`, unless the real kernel has to answer.
+pub(super) fn kill(sim: &mut Sim, process: i32, signal: i32) -> Option<i32> {
+    let (programs, me) = (&sim.programs, sim.programs.running);
+    let members = |group| (1..programs.all.len()).filter(|it| programs.all[*it].group == group).collect();
+    let targets: Vec<usize> = match (programs.with_id(process), programs.with_id(process.wrapping_neg())) {
+        (Some(program), _) => vec![program],
+        (_, Some(group)) => members(group),
+        _ if me == TEST => return None,
+        _ if process == Programs::id(TEST) => vec![TEST],
+        _ if process == 0 && programs.all[me].group != TEST => members(programs.all[me].group),
+        _ if process <= 0 => needs_real_process(sim, "sends a signal to a real process group"),
+        _ => return None,
+    };
+    if !(0..=SIGNAL_MAX).contains(&signal) {
+        return Some(fail(libc::EINVAL));
+    }
+    step(sim);
+    let targets: Vec<usize> = targets.into_iter().filter(|it| !sim.programs.all[*it].is_reaped).collect();
+    for &program in &targets {
+        Subject::Status(program).touch(sim, if signal == 0 { Use::Read } else { Use::Write });
+        if signal != 0 && program != me && sim.programs.all[program].status.is_none() {
+            race_with(sim, program);
+            let target = if program == TEST { "the test" } else { &sim.programs.all[program].name };
+            sim.scheduler.note(Kind::Note, frames::site(), 0, format!("sends {} to {target}", name(signal)));
+            Target { sim, program }.signal(signal);
+        }
+    }
+    if signal != 0 && targets.contains(&me) {
+        raise(sim, signal);
+    }
+    Some(if targets.is_empty() { fail(libc::ESRCH) } else { 0 })
+}
+
+/// The present step sends a signal to a `program`, which races with all that the program has done or is about to do.
+fn race_with(sim: &mut Sim, program: usize) {
+    Subject::Life(program).touch(sim, Use::Write);
+    race_with_ready_threads(sim, program);
+}
+
+/// The present step may end a `program`, and so prevent the steps of its ready threads that would show a race.
+pub(super) fn race_with_ready_threads(sim: &mut Sim, program: usize) {
+    let (step, is_ready) = (sim.scheduler.steps, programs::is_ready(sim.scheduler, program));
+    let log = &mut sim.scheduler.history.log;
+    if let Some(entry) = log.last_step.filter(|_| is_ready).map(|at| &mut log.entries[at as usize]) {
+        entry.meet_rival(step + 1);
+        entry.relevance = Relevance::Baseline;
+        sim.scheduler.facts.learn(Fact::Overlaps, "");
+    }
+}
+
+/// The running program gets a `signal` on the running thread.
+pub(super) fn raise(sim: &mut Sim, signal: i32) {
+    let program = sim.programs.running;
+    let action = sim.programs.all[program].resources.signal_actions.get(&signal);
+    if let Some(handler) = action.map(|it| it.sa_sigaction).filter(|handler| *handler > libc::SIG_IGN) {
+        // SAFETY: the program has installed that handler.
+        return sim.as_program(|| unsafe { call_handler(handler, signal) });
+    }
+    Target { sim, program }.signal(signal);
+    if sim.scheduler.me().has_crashed {
+        sim.switch();
+    }
+}
+
+/// Ends the running program as `abort` does.
+pub(super) fn abort(sim: &mut Sim) -> ! {
+    end_running(sim, libc::SIGABRT, Some("aborts".to_owned()))
+}
+
+/// Gives the running program a `new` action for a `signal`, if there is one. Returns the earlier action.
+pub(super) fn exchange_action(
+    sim: &mut Sim,
+    signal: i32,
+    new: Option<libc::sigaction>,
+) -> Result<libc::sigaction, i32> {
+    if !(1..=SIGNAL_MAX).contains(&signal) || new.is_some() && matches!(signal, libc::SIGKILL | libc::SIGSTOP) {
+        return Err(libc::EINVAL);
+    }
+    let program = sim.programs.running;
+    if new.is_some() {
+        step(sim);
+        Subject::Life(program).touch(sim, Use::Read);
+    }
+    let actions = &mut sim.programs.all[program].resources.signal_actions;
+    let old = actions.get(&signal).copied();
+    actions.extend(new.map(|new| (signal, new)));
+    check_child_signal(sim);
+    // The simulator handles these two itself. If std sees that, it sets up no alternate stacks.
+    let real = || matches!(signal, libc::SIGSEGV | libc::SIGBUS).then(|| real_action(signal)).flatten();
+    // SAFETY: zeros stand for the default action.
+    Ok(old.or_else(real).unwrap_or(unsafe { std::mem::zeroed() }))
+}
