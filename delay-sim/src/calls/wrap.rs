@@ -19,6 +19,7 @@ macro_rules! wrap {
         fn $name:ident($sim:ident $(, $argument:ident: $type:ty)* $(,)?) -> $result:ty $(as $signature:ident)?
             $(where $condition:expr =>)? $body:block $(else $check:block)?
     )*) => {$(
+        #[allow(non_snake_case, clippy::allow_attributes, reason = "the names of libraries")]
         pub(in crate::calls) mod $name {
             #[allow(unused_imports, clippy::allow_attributes, clippy::wildcard_imports, reason = "the types of the signature")]
             use super::*;

@@ -136,14 +136,13 @@ impl Rule {
             | Self::PresentValues
             | Self::HandlerEvents => 5,
             Self::Retransmission
-            | Self::PresentWording
             | Self::WholeNodes
             | Self::Lookups
             | Self::IncidentsWithoutStacks
             | Self::SimulatedWakers
             | Self::FreedMemory
             | Self::SpinLocks => 6,
-            Self::Placeholders | Self::ThreadReuse | Self::Programs => 7,
+            Self::Placeholders | Self::ThreadReuse | Self::Programs | Self::PresentWording => 7,
         }
     }
 }

@@ -15,6 +15,8 @@ mod optimiser;
 mod options;
 mod postgres;
 mod process_reuse;
+#[cfg(target_arch = "x86_64")]
+mod programs;
 mod races;
 // On other processors, each schedule has a fresh process.
 #[cfg(target_arch = "x86_64")]

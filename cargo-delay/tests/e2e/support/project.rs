@@ -218,6 +218,12 @@ impl Outcome {
         self
     }
 
+    /// That standard error holds these texts, in any order.
+    #[track_caller]
+    pub(crate) fn says_each(self, texts: &[&str]) -> Self {
+        texts.iter().fold(self, |outcome, text| outcome.says(&[text]))
+    }
+
     /// That standard error does not hold this text.
     #[track_caller]
     pub(crate) fn does_not_say(self, text: &str) -> Self {

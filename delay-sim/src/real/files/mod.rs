@@ -136,7 +136,8 @@ fn narrate_change<'s>(
 /// A report names that file, and compares the order of the calls on it. The call counts as a read until [`narrate_file_change`].
 pub(crate) fn narrate_file(scheduler: &mut Scheduler, path: impl FnOnce() -> PathBuf) {
     let Some(at) = file_step(scheduler) else { return };
-    let Some(name) = Some(path()).filter(|path| path.file_name().is_some()).map(|path| shown(&path)) else { return };
+    let is_named = |path: &PathBuf| path.file_name().is_some() && path != Path::new("/dev/null");
+    let Some(name) = Some(path()).filter(is_named).map(|path| shown(&path)) else { return };
     let topic = name.bytes().fold(scheduler.disk_host() as u64, |hash, byte| mix(hash, byte.into())) as u32;
     let exchange = ServerExchange { topics: Addresses(vec![topic]), only_reads: true, ..ServerExchange::default() };
     scheduler.history.log.exchanges.insert(at, exchange);

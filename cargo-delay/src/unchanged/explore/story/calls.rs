@@ -176,6 +176,8 @@ impl Call {
         // The methods of `Path` that look at files are glue, and the calls below them are private to std.
         let of_path =
             glue.filter(|glue| glue.is_in("std::path::")).map(|glue| (Callee::Resource, short_name(&glue.symbol)));
+        // A call of std's compiled code, such as `Child::wait`, has no frame of a primitive.
+        let of_std = glue.filter(|glue| glue.is_in("std::")).map(|glue| short_name(&glue.symbol));
         let has_glue = glue.is_some();
         let logs = is_in_log_macro(frames.first(), glue);
         frames.retain(|frame| frame.code != Code::Glue);
@@ -188,8 +190,10 @@ impl Call {
         let is_manager = manager.is_some();
         let symbol =
             called().find(|frame| describe(frame).is_some()).map(|frame| frame.symbol.clone()).unwrap_or_default();
-        let (callee, name) =
-            manager.or(of_path).or_else(|| called().find_map(describe)).unwrap_or((Callee::Resource, String::new()));
+        let (callee, name) = manager
+            .or(of_path)
+            .or_else(|| called().find_map(describe))
+            .unwrap_or_else(|| (Callee::Resource, of_std.unwrap_or_default()));
         let (mut library, inner, outermost) = split_at_library(&frames[..below.len()]);
         // The outermost function of a dependency's own task says little about an operation.
         let named = if own.is_empty() {

@@ -1,0 +1,77 @@
+//! A package's own binaries run inside the simulation.
+
+use crate::support::{
+    guide::{first_block, quoted_output},
+    project::Project,
+    unchanged::explore_in,
+};
+
+const TESTS: &str = include_str!("../../unchanged/programs/tests.rs");
+
+const OWN_MALLOC: &str = "
+    unsafe extern \"C\" { fn __libc_malloc(bytes: usize) -> usize; }
+    #[unsafe(no_mangle)] extern \"C\" fn malloc(bytes: usize) -> usize { unsafe { __libc_malloc(bytes) } }
+    fn main() {}";
+
+fn project(name: &str) -> Project {
+    let testkit = format!("delay-testkit.path = '{}/testkit'", env!("CARGO_MANIFEST_DIR"));
+    Project::without_delay(name, "", &format!("libc = '0.2'\ntempfile = '3'\n{testkit}"))
+}
+
+#[test]
+fn programs_behave_as_real_processes_and_their_bugs_are_found() {
+    let project = project("programs");
+    project.write("src/bin/probe.rs", include_str!("../../unchanged/programs/main.rs"));
+    project.write("src/bin/own-malloc.rs", OWN_MALLOC);
+    project.write("tests/all.rs", TESTS);
+    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'test(by_the_setting)'\nreal-binaries = ['probe']\n");
+    let plain = project.cargo_test(&[], &["--test", "all", "--", "same::", "real::"]).ends_with(0).stdout;
+    assert!(plain.contains("14 passed"), "{plain}");
+
+    explore_in(&project, "--test all --samples 60 same::").ends_with(0).does_not_say("for real").says_each(&[
+        "one_schedule_for_different_files: 1 schedule",
+        "one_schedule_for_a_sequence: 1 schedule",
+        "9 passed",
+    ]);
+    explore_in(&project, "--test all --samples 5 real::").ends_with(0).says_each(&[
+        "were not explored: `sh` is none of the workspace's binaries",
+        "were not explored: `probe` calls `fork`",
+        "it connects to 127.0.0.1:1; `--server 127.0.0.1:1` allows that",
+        "`own-malloc` replaces `malloc`",
+        "`probe` is among the `real-binaries`",
+        "5 passed",
+    ]);
+    explore_in(&project, "--test all --samples 500 fails::")
+        .ends_with(100)
+        .does_not_say("an atomic operation")
+        .says_each(&[
+            "probe 2/main",
+            "sends SIGKILL to probe 1",
+            "panic in probe 1/main: called `Result::unwrap()`",
+            "at src/bin/probe.rs:",
+            "3 failed",
+        ]);
+
+    let trace = Project::trace("programs", "all__fails__lost_update");
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    let earlier = "outcome(probe(&[\"add\", \"b\"]).current_dir(&directory));";
+    project.write("tests/all.rs", &TESTS.replace("// An invocation can be added here.", earlier));
+    explore_in(&project, "--test all --samples 1 lost_update").ends_with(100).says_each(&["an update is lost", "pin"]);
+
+    explore_in(&project, "--test all --samples 20 --check-memory --deny data-race data_race")
+        .ends_with(100)
+        .says_each(&["data race in", "probe 1/thread 2"]);
+}
+
+#[test]
+fn the_chapter_on_command_line_tools_quotes_what_its_tests_print() {
+    let (chapter, project) = (include_str!("../../../../docs/guide/command-line-tools.md"), project("notes"));
+    let blocks = |heading| first_block(chapter.split_once(heading).unwrap().1, "rust,ignore");
+    project.write("src/main.rs", blocks("# Command-line tools"));
+    project.write("tests/notes.rs", &["## Race", "## Cut", "## Kill"].map(blocks).concat());
+    explore_in(&project, "--test notes --samples 200").ends_with(100).says(&quoted_output(chapter)).says_each(&[
+        "missing: a sync of the file `notes`",
+        "notes 2/main is killed by SIGKILL",
+        "3 failed",
+    ]);
+}
