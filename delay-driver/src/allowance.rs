@@ -53,7 +53,7 @@ impl Allowance {
         let cost = counted.max(first.time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR);
         let is_quick = cost <= QUICK_WORK;
         // The user has asked for these faults, and a bug may need a race beside one of them.
-        if is_quick || !settings.faults.is_empty() || first.has(Fact::HasNodes) || first.has(Fact::MayCrash) {
+        if is_quick || !settings.faults.is_empty() || first.has_any_nodes() || first.has(Fact::MayCrash) {
             return Self { is_quick, ..Self::FULL };
         }
         let own_places = first.candidates.iter().filter(|it| it.relevance > Relevance::Dependency).count() as u64;

@@ -5,8 +5,14 @@
 //! The match in [`Account::row`] is exhaustive, so a new check or a new kind of risk does not compile without a row.
 
 use crate::{
-    driver::Driver, execution::Shortcut, random_incidents, risk::Risk, search::Searched, shortcuts::Difference,
-    strategies::Coverage, survey::Survey,
+    driver::Driver,
+    execution::Shortcut,
+    random_incidents::{self, Undecided},
+    risk::Risk,
+    search::Searched,
+    shortcuts::Difference,
+    strategies::Coverage,
+    survey::Survey,
 };
 use Remark::{Claim, Detail, Note, Open};
 use delay_formats::numbers::{count, grouped};
@@ -283,8 +289,11 @@ impl Account<'_> {
         }
         let has_faults = first.has(Fact::AllowedFaults) || first.has(Fact::StatesEnvironment);
         row.add(Note, (first.has(Fact::HasNodes) && !has_faults).then_some(NODES_WITHOUT_FAULTS));
-        for (why, can_fail_the_run) in incidents.iter().flat_map(|it| &it.unknown) {
-            row.add(if *can_fail_the_run { Open } else { Detail }, [format!("under some random incidents {why}")]);
+        for (why, Undecided { incidents, can_fail_the_run }) in incidents.iter().flat_map(|it| &it.unknown) {
+            row.add(
+                if *can_fail_the_run { Open } else { Detail },
+                [format!("in {} of {done} {why}", grouped(*incidents))],
+            );
             row.add(Note, [NO_VERDICT]);
         }
     }

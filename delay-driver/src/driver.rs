@@ -31,6 +31,9 @@ const DIVERGENCE_TRIES: usize = 8;
 /// On a busy machine, a short child process can end before the simulator has stopped it. The schedule then runs again.
 const MISSED_CHILD_RETRIES: usize = 8;
 
+/// The default limit on the steps of an incident that seems to wait for a deadline.
+const INCIDENT_STEPS_MAX: u32 = 200_000_000;
+
 const NOT_SIMULATED: &str = "the simulator has not seen the test run. Does the test leave by `_exit`, or does a \
                              sanitizer or a preloaded library take `pthread_create`?";
 
@@ -66,6 +69,11 @@ pub trait Runner {
     /// How a narrated `execution` fails, in words that outlast edits. The `expected` panics are those of a passing execution.
     fn symptom(&self, execution: &Execution, _expected: &[u32]) -> io::Result<String> {
         Ok(execution.returned_error().unwrap_or_default())
+    }
+
+    /// Whether the `code` at this address is the test's function, or a closure within that function.
+    fn is_in_test_function(&self, _code: u32) -> io::Result<bool> {
+        Ok(false)
     }
 
     /// Whether the constants of the test's binary hold `word`.
@@ -166,6 +174,15 @@ impl Driver {
         for _ in 0..MISSED_CHILD_RETRIES {
             if execution.has(Fact::MissesChild) {
                 execution = run(limits)?;
+            }
+        }
+        // Timers that tick can use up the steps before the test's own deadline has come.
+        let mut limits = limits;
+        if schedule.settings.incident.is_some() && execution.fails_after_leaps() && self.budget.has_default_steps {
+            let longer = Limits { steps: INCIDENT_STEPS_MAX.max(limits.steps), ..limits };
+            let repetition = run(longer)?;
+            if repetition.end.is_programs_own() {
+                (execution, limits) = (repetition, longer);
             }
         }
         // Only a second run can record the stack of the earlier access.

@@ -14,11 +14,12 @@ pub enum Excuse {
     Race,
     Flavor,
     VirtualTime,
+    NoTimeout,
 }
 
 impl Excuse {
-    pub const ALL: [Self; 6] =
-        [Self::Timeout, Self::NoWait, Self::IoError, Self::Race, Self::Flavor, Self::VirtualTime];
+    pub const ALL: [Self; 7] =
+        [Self::Timeout, Self::NoWait, Self::IoError, Self::Race, Self::Flavor, Self::VirtualTime, Self::NoTimeout];
 
     /// The name in the line of a result, and in the JSON.
     pub fn name(self) -> &'static str {
@@ -29,6 +30,7 @@ impl Excuse {
             Self::Race => "race",
             Self::Flavor => "flavor",
             Self::VirtualTime => "virtual-time",
+            Self::NoTimeout => "no-timeout",
         }
     }
 
@@ -44,6 +46,7 @@ impl Excuse {
                 "the test is written for one thread, and each schedule that was tried on several threads fails"
             }
             Self::VirtualTime => "the test does not fail in this way when its waits take real time",
+            Self::NoTimeout => "the test function itself waits without a timeout for a node that has lost power",
         }
     }
 }

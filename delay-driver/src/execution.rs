@@ -48,8 +48,10 @@ pub enum Failure {
     FreedMemory,
     /// The execution has had a data race, and no other failure.
     DataRace,
-    /// A task has panicked, and nobody has awaited it.
+    /// A task, or a thread of a node, has panicked, and nobody has awaited it.
     UnjoinedPanic,
+    /// A node has exited with an error, and the test has not read the status.
+    NodeExit,
     Deadlock,
     /// The execution was cut off far beyond the length of a passing one, or nothing wakes the test's body any more.
     Endless,
@@ -162,9 +164,19 @@ impl Execution {
         (self.end == end).then_some(&self.end_text)
     }
 
-    /// Whether the program has exited with success, and no task has panicked unnoticed.
+    /// Whether the program has exited with success, and no task or node has failed unnoticed.
     pub fn has_succeeded(&self) -> bool {
-        self.end == End::Exit && self.status == 0 && !self.has(Fact::UnjoinedPanic)
+        self.end == End::Exit && self.status == 0 && !self.has(Fact::UnjoinedPanic) && !self.has(Fact::NodeExits)
+    }
+
+    /// Whether the test has called `Node::start`, or a program that listens has become a node.
+    pub(crate) fn has_any_nodes(&self) -> bool {
+        self.has(Fact::HasNodes) || self.has(Fact::HasServerNodes)
+    }
+
+    /// Whether the execution has failed only after its clock was set forward, for lack of steps.
+    pub(crate) fn fails_after_leaps(&self) -> bool {
+        self.has(Fact::HasLeapt) && (self.status != 0 || self.end == End::Deadlock)
     }
 
     /// The value in the text of a `fact`.
@@ -372,10 +384,11 @@ impl Execution {
             (_, SIGKILL) => return Outcome::Unknown(KILLED.to_owned()),
             (End::FreedMemory, _) => Failure::FreedMemory,
             // The leaps of the clock may have caused such a failure.
-            (end, _) if self.has(Fact::HasLeapt) && (self.status != 0 || end == End::Deadlock) => return too_long(),
+            _ if self.fails_after_leaps() => return too_long(),
             (_, signal @ 1..) => Failure::Signal(signal),
             _ if self.status != 0 => Failure::Test,
             _ if self.has(Fact::UnjoinedPanic) => Failure::UnjoinedPanic,
+            _ if self.has(Fact::NodeExits) => Failure::NodeExit,
             (End::Deadlock, _) => Failure::Deadlock,
             (End::Cut, _) if self.is_endless(passing) => Failure::Endless,
             (End::Cut, _) => return too_long(),

@@ -86,7 +86,12 @@ fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, t
             }
         } else if let Outcome::Unknown(why) = &execution.outcome {
             let can_fail_the_run = !execution.has(Fact::HasUnstatedOutage) || survey.is_denied(Risk::Outages);
-            *incidents.unknown.entry(why.clone()).or_default() |= can_fail_the_run;
+            let undecided = incidents.unknown.entry(why.clone()).or_default();
+            undecided.incidents += 1;
+            undecided.can_fail_the_run |= can_fail_the_run;
+            if execution.end == End::Cut || execution.fails_after_leaps() {
+                incidents.first_cut.get_or_insert_with(|| execution.resolved(&requested));
+            }
         }
     }
     Ok(())

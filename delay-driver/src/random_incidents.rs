@@ -34,6 +34,14 @@ fn group_of(nth: u64) -> (u64, u64) {
     (nth - nth % size, size)
 }
 
+/// Some incidents that have no verdict.
+#[derive(Debug, Default)]
+pub(crate) struct Undecided {
+    pub(crate) incidents: u64,
+    /// A failure of one of those would have failed the run.
+    pub(crate) can_fail_the_run: bool,
+}
+
 /// The random incidents of a test, as far as they have got.
 #[derive(Debug)]
 pub(crate) struct Incidents {
@@ -46,8 +54,10 @@ pub(crate) struct Incidents {
     pub(crate) samples: u64,
     /// The cost of all incidents so far, in steps (`allowance::work`).
     pub(crate) work: u64,
-    /// The reasons why some executions had no verdict, and whether a failure of one of those would have failed the run.
-    pub(crate) unknown: BTreeMap<String, bool>,
+    /// The incidents without a verdict, by the reason for that.
+    pub(crate) unknown: BTreeMap<String, Undecided>,
+    /// The first incident that the limit on steps has ended.
+    pub(crate) first_cut: Option<Schedule>,
 }
 
 impl Incidents {
@@ -66,6 +76,7 @@ impl Incidents {
             samples: 0,
             work: 0,
             unknown,
+            first_cut: None,
         }))
     }
 
@@ -112,7 +123,7 @@ impl Incidents {
 
 /// Whether a test whose default execution is `first` has nodes and incidents. Such a test spends most of its time on incidents.
 pub fn is_cluster(first: &Execution) -> bool {
-    first.has(Fact::HasNodes) && applies(first)
+    first.has_any_nodes() && applies(first)
 }
 
 /// Whether a test whose default execution is `first` allows faults on its network, or states its environment.
@@ -123,6 +134,6 @@ pub(crate) fn are_wanted(first: &Execution) -> bool {
 /// Whether such a test gets incidents. The clock of a real server or of a running child would not follow their outages.
 pub fn applies(first: &Execution) -> bool {
     let has_only_early_children =
-        first.has(Fact::HasNodes) && !first.has(Fact::UsesServer) && !first.has(Fact::HasLastingChild);
+        first.has_any_nodes() && !first.has(Fact::UsesServer) && !first.has(Fact::HasLastingChild);
     are_wanted(first) && (!first.has(Fact::OutsideWork) || has_only_early_children)
 }

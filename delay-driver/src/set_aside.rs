@@ -7,7 +7,7 @@
 //!    I/O error, or has not waited out a forced yield or a pause of over 100 ms.
 //! 2. **Another execution shows that the failure is no bug.** The test also fails if the timeout expires without a late task (`guards.rs`), or
 //!    in every schedule on several threads (`phases.rs`). Or a serial order gives the outcome of the race (`serial.rs`), or the
-//!    failure is gone in real time (`rechecks.rs`).
+//!    failure is gone in real time (`rechecks.rs`). Or the test function's own read hangs only because a power cut closes no connection.
 //!
 //! Neither rule applies to a fatal signal, a use of freed memory or a data race, which are bugs under any condition.
 
@@ -16,7 +16,7 @@ use crate::{
     excuse::{Excuse, ExcusedFailure},
     execution::{Execution, Failure, Outcome},
 };
-use delay_sim::wire::{Fact, Limits, Pace, Schedule, Switch};
+use delay_sim::wire::{Disruption, End, Fact, Incident, Limits, MAIN, Pace, Rule, Schedule, Settings, Switch};
 use std::{io, rc::Rc, time::Duration};
 
 impl Driver {
@@ -48,6 +48,8 @@ impl Driver {
             Excuse::Flavor
         } else if self.only_trips_guard(schedule, &execution, limits)? {
             Excuse::Timeout
+        } else if self.only_lacks_timeout(schedule, &execution, limits)? {
+            Excuse::NoTimeout
         } else if self.is_accepted(schedule, &execution, limits)? {
             return self.pass_over(schedule, execution, limits);
         } else if let Some(paced) = self.repeat_paced(schedule, &execution, limits)? {
@@ -61,6 +63,29 @@ impl Driver {
         self.set_aside.add(excuse, failure, execution.first_panic(&self.expected_panics()), example);
         execution.outcome = Outcome::SetAside;
         Ok(in_real_time.unwrap_or_else(|| Rc::new(execution)))
+    }
+
+    /// Whether the test function itself hangs on a socket whose peer has lost power. That says nothing about the program, unless
+    /// the test has stated its outages, or also hangs if the node's connections close.
+    fn only_lacks_timeout(&mut self, schedule: &Schedule, execution: &Execution, limits: Limits) -> io::Result<bool> {
+        let (cut, mut faults) = (execution.resolved(schedule), execution.injections());
+        let mut power_cuts = faults.iter_mut().filter(|it| it.disruption == Disruption::PowerCut).peekable();
+        if execution.end != End::Deadlock
+            || !execution.has(Fact::HasUnstatedOutage)
+            || power_cuts.peek().is_none()
+            || !cut.settings.follows(Rule::NodeProcesses)
+        {
+            return Ok(false);
+        }
+        power_cuts.for_each(|it| it.disruption = Disruption::Crash);
+        let closing =
+            Schedule { settings: Settings { incident: Some(Incident(faults)), ..cut.settings.clone() }, ..cut.clone() };
+        if !self.execute(&closing, limits)?.passes() {
+            return Ok(false);
+        }
+        let narrated = self.execute(&cut, Limits { is_narrated: true, ..limits })?;
+        let last_call = narrated.events.iter().rfind(|it| it.task == MAIN && it.site.caller != 0);
+        last_call.map_or(Ok(false), |call| self.runner.is_in_test_function(call.site.caller))
     }
 
     /// Marks an `execution` as accepted. A test goes on after the panic of a task, so it is judged again without that panic.

@@ -37,13 +37,14 @@ pub(crate) enum Difference {
 struct Ending {
     end: End,
     status: i32,
+    node_exits: bool,
     panics: Panics,
 }
 
 impl Ending {
     fn of(execution: &Execution) -> Self {
         let panics = PANICS.map(|fact| execution.facts.get(&fact).cloned());
-        Self { end: execution.end, status: execution.status, panics }
+        Self { end: execution.end, status: execution.status, node_exits: execution.has(Fact::NodeExits), panics }
     }
 }
 
@@ -97,9 +98,12 @@ impl Shortcuts {
 
 /// Compares a `quick` execution with its `plain` repetition. The numbers of steps do not count, because they differ between builds.
 fn difference(quick: &Execution, plain: &Execution) -> Option<Difference> {
-    let [result, plain_result] = [quick, plain].map(|it| (it.end, it.status, it.has(Fact::UnjoinedPanic)));
+    let [result, plain_result] =
+        [quick, plain].map(|it| (it.end, it.status, it.has(Fact::UnjoinedPanic), it.has(Fact::NodeExits)));
     let [turns, plain_turns] = [quick, plain].map(|it| (it.totals.digest, it.totals.nanoseconds));
-    if result != plain_result && !quick.has_succeeded() {
+    // The fast build lets a library's global thread die with a node, and misses the panics of threads.
+    let sees_less = [Fact::OutlivesNode, Fact::UnjoinedPanic].into_iter().any(|it| plain.has(it) && !quick.has(it));
+    if result != plain_result && !quick.has_succeeded() && !sees_less {
         return Some(Difference::FailureDoesNotRepeat);
     }
     (result != plain_result || turns != plain_turns).then_some(Difference::OtherTurns)

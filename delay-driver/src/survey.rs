@@ -224,6 +224,11 @@ impl Survey {
         self.searches().all(|searched| searched.sampler.coverage().has_baseline())
     }
 
+    /// The first random incident that the limit on steps has left without a verdict.
+    pub fn cut_incident(&self) -> Option<&Schedule> {
+        self.incidents.as_ref()?.first_cut.as_ref()
+    }
+
     pub(crate) fn multi_thread_search(&self) -> Option<&Searched> {
         if let MultiThread::Searched(searched) = &self.multi_thread { Some(searched) } else { None }
     }
@@ -355,10 +360,10 @@ fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> io::Result<(
     Ok(())
 }
 
-/// Whether the failure is a task's panic that also occurs without any delay, once the tasks are left to finish.
+/// Whether the failure is a task's panic that also occurs without any delay or fault, once the tasks are left to finish.
 fn is_intended_panic(driver: &mut Driver, finding: &Finding) -> io::Result<bool> {
     let Some(panic) = finding.execution.unjoined_panic() else { return Ok(false) };
-    let lingering = finding.schedule.settings.with(Switch::Lingers);
+    let lingering = Settings { incident: None, ..finding.schedule.settings.with(Switch::Lingers) };
     for (offset, explorer) in (0..INTENDED_PANIC_SEEDS).zip(Explorer::ALL.iter().cycle()) {
         let settings = Settings { explorer: *explorer, ..lingering.clone() };
         let execution = driver.run_to_end(&Schedule::new(settings, finding.schedule.seed + offset, Vec::new()))?;

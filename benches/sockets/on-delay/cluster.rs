@@ -11,14 +11,7 @@ mod raft;
 #[path = "../workload.rs"]
 mod workload;
 
-mod platform {
-    pub use std::fs::{File, OpenOptions};
-    pub use tokio::net::{TcpListener, TcpStream};
-
-    pub fn sync_dir(dir: &std::path::Path) -> std::io::Result<()> {
-        File::open(dir)?.sync_all()
-    }
-}
+mod platform;
 
 use case::{Case, IS_OPENRAFT, NAMES, serve};
 use delay_tokio::delay::{Fault, Node, explore_from_here, faults, limit_outages};
@@ -38,7 +31,14 @@ async fn cluster() {
         let dir = root.join(name);
         std::fs::create_dir(&dir).unwrap();
         platform::sync_dir(&root).unwrap();
-        let config = Config { id, servers: servers.clone(), dir, bug, seed: 0, on_elected: on_elected.clone() };
+        if let Some(server) = option_env!("CARGO_BIN_EXE_server").filter(|_| cfg!(feature = "binaries")) {
+    Node::start(name, move || {
+        let mut child = tokio::process::Command::new(server).arg(id.to_string()).arg(&dir).spawn().unwrap();
+        async move { panic!("the server has ended: {:?}", child.wait().await) }
+    });
+    continue;
+}
+let config = Config { id, servers: servers.clone(), dir, bug, seed: 0, on_elected: on_elected.clone() };
         Node::start(name, move || {
             let config = Config { seed: RandomState::new().hash_one(0), ..config.clone() };
             async move { serve(platform::TcpListener::bind("0.0.0.0:7000").await.unwrap(), config).await }

@@ -106,6 +106,10 @@ impl Descriptor<'_> {
                 }
                 return self.sim.delivered(answer(result));
             }
+            // A server's discarded output makes no descriptor ready, so its cluster can still keep a start.
+            libc::S_IFCHR if descriptor::status(fd).st_rdev == libc::makedev(1, 3) => {
+                return libc::writev(fd, parts, count);
+            }
             _ => {}
         }
         self.sim.delivered(libc::writev(fd, parts, count))

@@ -33,7 +33,7 @@ impl Resolver<'_> {
         let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
         let other =
             local.or(self.sim.outside.access.hosts.get(&name.to_ascii_lowercase()).copied()).or(name.parse().ok());
-        if node.is_none() && other.is_none() && is_queried && has_new_rules && hosts.has_nodes() {
+        if node.is_none() && other.is_none() && is_queried && has_new_rules && hosts.has_started_nodes() {
             node = Some(hosts.reserve(relative));
             self.sim.devices.outages.apply(self.sim.scheduler, &mut self.sim.devices.kernel, hosts);
         }

@@ -1,13 +1,38 @@
-//! The calls after which a process cannot run another execution.
+//! The calls that act on the whole process. After most of those, the process cannot run another execution.
 
 use super::descriptors::expose;
 use crate::{
     machine::{frames, snapshot},
     real::programs::Programs,
+    turns::{Sim, crashes::Node, nodes},
 };
 use libc::c_void;
 
+/// Whether the calling thread belongs to a node within the test's own binary.
+fn is_on_node() -> bool {
+    Sim::enter().is_some_and(|mut sim| sim.programs.child().is_none() && nodes::is_on_node(&mut sim))
+}
+
+fn exit_node(sim: &mut Sim, code: i32) -> ! {
+    // std lets only one thread ever call `exit`, and stops all later ones. A static holds the address of that thread's `errno`.
+    // SAFETY: the ranges can be read, a word that has changed since the start can be written, and no other thread runs.
+    unsafe {
+        let me = libc::__errno_location().addr();
+        let words = frames::statics().into_iter().flat_map(|it| (it.start.next_multiple_of(8)..it.end - 7).step_by(8));
+        words
+            .map(std::ptr::with_exposed_provenance_mut::<usize>)
+            .filter(|word| word.read_volatile() == me)
+            .for_each(|word| word.write_volatile(0));
+    }
+    let host = sim.scheduler.me().host;
+    Node { sim, host }.exit(code & 0xff)
+}
+
 wrap! {
+    fn exit(sim, code: i32) -> () where is_on_node() => { exit_node(sim, code) }
+
+    fn _exit(sim, code: i32) -> () where is_on_node() => { exit_node(sim, code) }
+
     // Tests put the id in the names of files that they do not remove.
     fn getpid(sim) -> i32 {
         if sim.programs.child().is_some() { return Programs::id(sim.programs.running); }

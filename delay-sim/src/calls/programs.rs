@@ -16,7 +16,7 @@ use crate::{
         conflicts::{self, Subject},
         programs::needs_real_process,
     },
-    wire::{Kind, SOCKETS},
+    wire::{Code, Kind, SOCKETS},
 };
 use libc::{c_char, c_long};
 
@@ -137,6 +137,10 @@ fn wait(sim: &mut Sim, process: i32, options: i32) -> Option<Result<Option<usize
             }
             sim.memory.acquire_all();
             sim.programs.all[child].is_reaped = options & libc::WNOWAIT == 0;
+            // tokio reaps a child whose handle was dropped, and tells nobody.
+            if frames::calling_code() != Some(Code::Runtime) || sim.scheduler.me().task != 0 {
+                sim.devices.hosts.unread_exits.remove(&child);
+            }
             return Some(Ok(Some(child)));
         }
         // Another thread may have reaped them.

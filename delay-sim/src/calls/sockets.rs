@@ -13,7 +13,7 @@ use crate::{
         files::own_socket,
         placeholders::{self, is_plain_option},
     },
-    turns::{Sim, incident::Faults},
+    turns::{Sim, incident::Faults, nodes},
     wire::{Disruption, End, Fact, Fault, Site},
 };
 use libc::{c_void, sockaddr};
@@ -111,6 +111,7 @@ impl Descriptor<'_> {
     unsafe fn accept(&mut self, from: *mut sockaddr, size: *mut u32, flags: i32) -> i32 {
         let fd = self.fd;
         self.sim.before_socket_use();
+        nodes::uses_socket(self.sim);
         self.inherit();
         let Some(listener) = self.sim.devices.kernel.socket(fd) else {
             let accept = |sim: &mut Sim| match at_once(fd, || accept4::real(fd, from, size, flags) as isize) {
@@ -242,7 +243,12 @@ wrap! {
             if result == 0 { sim.outside.binds_unix(sim.scheduler, fd); }
             return result;
         };
-        answer(sim.bind(socket, to).map(|()| 0))
+        nodes::uses_socket(sim);
+let result = sim.bind(socket, to);
+if result.is_ok() && !sim.devices.kernel.sockets[socket].is_stream() && address::read(to).is_some_and(|it| it.port() != 0) {
+    nodes::serves(sim);
+}
+answer(result.map(|()| 0))
     }
 
     fn listen(sim, fd: i32, backlog: i32) -> i32 {
@@ -251,11 +257,13 @@ wrap! {
             sim.before_socket_use();
             return listen::real(fd, backlog);
         };
-        answer(sim.devices.kernel.now(sim.scheduler).listen(socket, backlog).map(|()| 0))
+        let result = sim.devices.kernel.now(sim.scheduler).listen(socket, backlog);
+answer(result.inspect(|()| nodes::serves(sim)).map(|()| 0))
     }
 
     fn connect(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 as Connect {
         let site = sim.before_socket_use();
+nodes::uses_socket(sim);
         let Some(socket) = Descriptor { sim, fd }.addressed(to) else { return Descriptor { sim, fd }.connect_to_real(to, size) };
         answer(Descriptor { sim, fd }.connect(socket, to, size, site).map(|()| 0))
     } else {

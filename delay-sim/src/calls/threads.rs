@@ -5,15 +5,17 @@ use crate::{
     machine::{frames, gates, real_time::nanoseconds},
     scheduler::{
         Wait,
+        library_threads::Tie,
         node_clock::{NodeClock, deadline_after},
     },
     turns::{
         Sim,
         memory::{announce_checks, thread_key},
+        nodes,
         threads::{Routine, begin, update_thread},
         workers::Pthread,
     },
-    wire::{End, Rule, THREADS_MAX},
+    wire::{Code, End, Rule, THREADS_MAX},
 };
 use libc::{c_char, c_void, pthread_t, timespec};
 use std::{ffi::CStr, ptr};
@@ -25,7 +27,11 @@ const NAME_BYTES: usize = 16;
 
 unsafe extern "C" {
     fn pthread_attr_getdetachstate(attributes: *const libc::pthread_attr_t, state: *mut i32) -> i32;
+    fn _Unwind_GetGR(context: *mut c_void, register: i32) -> usize;
 }
+
+/// DWARF's number of the frame pointer.
+const FRAME_REGISTER: i32 = if cfg!(target_arch = "x86_64") { 6 } else { 29 };
 
 impl Sim {
     fn sleep(&mut self, deadline: u64) -> i32 {
@@ -57,6 +63,9 @@ wrap! {
             sim.memory.trust(frames::image);
             announce_checks(sim.memory);
         }
+        if sim.programs.child().is_none() && nodes::is_on_node(sim) && frames::calling_code() == Some(Code::Crate) {
+            sim.scheduler.processes[thread].tie = Tie::Library;
+        }
         sim.memory.release(thread_key(gate));
         sim.threads.gates.insert(thread, gate);
         sim.programs.add_gate(gate);
@@ -82,11 +91,20 @@ wrap! {
             sim.block(Wait::End(thread), None);
         }
         sim.devices.guards.joins(sim.scheduler);
+        sim.devices.tasks.thread_is_joined(thread);
         sim.memory.acquire(thread_key(sim.threads.gates[&thread]));
         sim.scheduler.order(thread, sim.scheduler.current);
         if let Some(result) = result.as_mut() { *result = sim.scheduler.processes[thread].result as *mut c_void; }
         update_thread(sim, id, |thread| thread.is_detached = true);
         0
+    }
+
+    // A panic is about to continue at this `landing_pad`. If the pad is in the code with which std starts a thread, nobody has caught the panic.
+    fn _Unwind_SetIP(sim, context: *mut c_void, landing_pad: usize) -> () {
+        if nodes::is_on_node(sim) && frames::is_at_root(landing_pad + 1, _Unwind_GetGR(context, FRAME_REGISTER)) {
+            sim.devices.tasks.thread_panics(sim.scheduler);
+        }
+        _Unwind_SetIP::real(context, landing_pad);
     }
 
     fn pthread_detach(sim, id: pthread_t) -> i32 {

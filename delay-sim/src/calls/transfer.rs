@@ -39,6 +39,7 @@ impl<'a> Transfer<'a> {
     /// Takes the step before the call.
     pub(super) fn begin(sim: &'a mut Sim, fd: i32, flags: i32) -> Self {
         let site = sim.before_socket_use();
+        crate::turns::nodes::uses_socket(sim);
         Descriptor { sim, fd }.inherit();
         Self { sim, fd, flags, site }
     }

@@ -3,8 +3,8 @@
 use crate::{
     devices::kernel::KernelDevice,
     kernel::{Endpoint, address_of},
-    scheduler::{Process, Scheduler, Wait, programs},
-    wire::{Act, Fact, Fault, MILLISECOND, Rule, Site, TEST_HOST},
+    scheduler::{Process, Scheduler, Wait, library_threads, programs},
+    wire::{Act, End, Fact, Fault, Kind, MILLISECOND, Rule, Site, TEST_HOST},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,10 +19,24 @@ fn partition_length(scheduler: &Scheduler) -> (u64, String) {
     (length * MILLISECOND, format!("{} s", f64::from(length as u32) / 1000.0))
 }
 
+/// The processes of `host` never run again, apart from the threads that may be global.
+fn stop(scheduler: &mut Scheduler, host: usize) {
+    library_threads::orphan(scheduler, host);
+    programs::stop(scheduler, |process| process.host == host);
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NodeEnd {
     Crashed,
     Finished,
+}
+
+/// An exit of a node with an error.
+pub(crate) struct Exit {
+    /// The virtual time from which the exit is a failure. The test may end before it gets a turn to read the status.
+    pub(crate) counts_from: u64,
+    /// The index of the exit in the log.
+    pub(crate) entry: usize,
 }
 
 #[derive(Default)]
@@ -35,6 +49,10 @@ pub(crate) struct Hosts {
     heals: BTreeMap<(usize, usize), u64>,
     /// The hosts that run the workload of a `crash_test`.
     pub(crate) workloads: BTreeSet<usize>,
+    /// The nodes that are programs which the test has started itself. Nothing could restart those, so they never crash.
+    servers: BTreeSet<usize>,
+    /// By program: an exit of a node with an error, whose status nobody has read yet.
+    pub(crate) unread_exits: BTreeMap<usize, Exit>,
     /// The nodes whose work is done.
     finished: BTreeSet<usize>,
     /// The ends that the threads which start the nodes have not seen yet.
@@ -68,7 +86,24 @@ impl Hosts {
         self.reserved.contains(&host)
     }
 
-    /// Whether the test has started any `Node`.
+    /// Adds a host for a program that listens, and returns its index.
+    pub(crate) fn add_server(&mut self, name: &str) -> usize {
+        self.nodes.push(name.to_owned());
+        self.servers.insert(self.nodes.len());
+        self.nodes.len()
+    }
+
+    /// Whether the test has called `Node::start`.
+    pub(crate) fn has_started_nodes(&self) -> bool {
+        (1..=self.nodes.len()).any(|host| self.is_started_node(host))
+    }
+
+    /// Whether `host` comes from `Node::start`, and so starts again after a crash.
+    pub(crate) fn is_started_node(&self, host: usize) -> bool {
+        self.is_node(host) && !self.servers.contains(&host)
+    }
+
+    /// Whether the test has a node of either kind.
     pub(crate) fn has_nodes(&self) -> bool {
         (1..=self.nodes.len()).any(|host| self.is_node(host))
     }
@@ -78,7 +113,7 @@ impl Hosts {
         self.named(name).or((name == TEST_HOST).then_some(0))
     }
 
-    /// Whether `host` is a `Node`, which starts again after a crash.
+    /// Whether `host` is a `Node`, or a program that listens.
     pub(crate) fn is_node(&self, host: usize) -> bool {
         host != 0 && !self.workloads.contains(&host) && !self.is_reserved(host)
     }
@@ -165,7 +200,7 @@ impl Hosts {
         };
         let mut interrupted =
             scheduler.queue.interrupted().chain(scheduler.delays.stalled.clone()).chain(scheduler.late_process());
-        let is_running = host != 0 && !self.finished.contains(&host);
+        let is_running = host != 0 && !self.finished.contains(&host) && !self.servers.contains(&host);
         is_running
             && (scheduler.workloads.defers_crash_of(host) || interrupted.all(|it| is_safe(&scheduler.processes[it])))
     }
@@ -189,9 +224,24 @@ impl Hosts {
         scheduler.wake(1, |wait| *wait == Wait::Crash(host));
     }
 
-    /// The processes of `host` never run again, not even their destructors.
+    /// Stops `host`, which neither crashes nor starts again until the test restarts it.
+    pub(crate) fn exit(&mut self, scheduler: &mut Scheduler, host: usize) {
+        stop(scheduler, host);
+        self.finished.insert(host);
+    }
+
+    /// Makes it a failure if a node has exited with an error that the test has not read.
+    pub(crate) fn judge_exits(&self, scheduler: &mut Scheduler) {
+        let counts = |exit: &&Exit| exit.counts_from <= scheduler.clock.now() || scheduler.facts.end == End::Deadlock;
+        if let Some(exit) = self.unread_exits.values().filter(counts).min_by_key(|exit| exit.entry) {
+            scheduler.history.log.entries[exit.entry].kind = Kind::Fatal;
+            scheduler.facts.learn(Fact::NodeExits, "");
+        }
+    }
+
+    /// Stops `host` without running its destructors, and lets a node start again.
     pub(crate) fn crash(&mut self, scheduler: &mut Scheduler, host: usize) {
-        programs::stop(scheduler, |process| process.host == host);
+        stop(scheduler, host);
         self.end_node(scheduler, host, NodeEnd::Crashed);
     }
 

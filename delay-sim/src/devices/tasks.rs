@@ -6,11 +6,16 @@ use crate::{
     scheduler::{Poll, Process, Scheduler},
     wire::{End, Fact, Rule, Site, Switch},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map::Entry};
 
 /// An execution goes on for this many steps after a panic that nobody can join. A short test ends by itself within them, so that
 /// its report also shows what the panic has led to.
 const STEPS_AFTER_PANIC: u32 = 100_000;
+
+/// An id for a `thread` that no task has.
+fn thread_id(thread: usize) -> u64 {
+    1 << 63 | thread as u64
+}
 
 #[derive(Default)]
 pub(crate) struct Tasks {
@@ -138,6 +143,17 @@ impl Tasks {
         let who = if self.processes.contains_key(&id) { "" } else { "a task" };
         let caller = scheduler.history.log.attribute_panic(scheduler.current, who);
         self.unjoined_panics.insert(id, (caller, false));
+    }
+
+    /// A panic has left the last function of the running thread. Like the panic of a task, it counts unless the thread is joined.
+    pub(crate) fn thread_panics(&mut self, scheduler: &mut Scheduler) {
+        if let Entry::Vacant(entry) = self.unjoined_panics.entry(thread_id(scheduler.current)) {
+            entry.insert((scheduler.history.log.attribute_panic(scheduler.current, ""), false));
+        }
+    }
+
+    pub(crate) fn thread_is_joined(&mut self, thread: usize) {
+        self.task_is_joined(thread_id(thread));
     }
 
     pub(crate) fn task_is_joined(&mut self, id: u64) {

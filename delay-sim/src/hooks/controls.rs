@@ -6,7 +6,7 @@ use crate::{
     machine::frames,
     scheduler::{Wait, budgets::OutageLimits},
     server::start,
-    turns::{Sim, crashes::Node, incident::Faults},
+    turns::{Sim, crashes::Node, incident::Faults, nodes},
     wire::{Act, Control, End, Fact, Fault, Kind, Rule, parse_fault},
 };
 
@@ -39,6 +39,7 @@ impl Sim {
                 }
                 // A test with one thread has had nothing to log so far.
                 self.scheduler.history.log.is_open |= self.scheduler.budgets.allows(Fault::IoError);
+                nodes::give_hosts_to_servers(self);
             }
             (Control::NeedsCrash, _) => self.scheduler.budgets.set_default(Fault::Crash, 1),
             (Control::BeginWorkload, Some(host)) => Node { sim: self, host }.begin_workload(),
@@ -50,6 +51,10 @@ impl Sim {
                 self.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
                 self.scheduler.history.log.explore_from_here();
                 self.scheduler.budgets.applicable.clear();
+                if self.scheduler.follows(Rule::NodeProcesses) {
+                    self.files.record_stores(self.scheduler);
+                    self.files.disk.sync_all_hosts();
+                }
                 start::reach(self);
                 self.devices.injector.iter_mut().for_each(|it| it.end_set_up(&self.scheduler.schedule));
             }

@@ -71,21 +71,32 @@ impl Call {
     }
 }
 
-/// The addresses of the executable, with its statics.
-pub(crate) fn image() -> Range<usize> {
+/// The start of the executable, and its program headers.
+fn headers() -> (usize, &'static [libc::Elf64_Phdr]) {
     /// # Safety
-    /// `info` and its headers can be read, and `range` points to a `Range<usize>`.
-    unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, range: *mut c_void) -> i32 {
-        let (start, headers) =
-            ((*info).dlpi_addr, std::slice::from_raw_parts((*info).dlpi_phdr, (*info).dlpi_phnum.into()));
-        let length = headers.iter().map(|header| header.p_vaddr + header.p_memsz).max().unwrap_or(0);
-        *range.cast() = start as usize..(start + length) as usize;
+    /// `info` and its headers can be read, and `result` points to the result of the outer function.
+    unsafe extern "C" fn first(info: *mut libc::dl_phdr_info, _: usize, result: *mut c_void) -> i32 {
+        *result.cast() =
+            ((*info).dlpi_addr as usize, std::slice::from_raw_parts((*info).dlpi_phdr, (*info).dlpi_phnum.into()));
         1
     }
-    let mut range = 0..0_usize;
-    // SAFETY: `first` writes a value of this type. The first object is the executable.
-    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut range).cast()) };
-    range
+    let mut result: (usize, &[libc::Elf64_Phdr]) = (0, &[]);
+    // SAFETY: `first` writes a value of this type. The first object is the executable, which is never unloaded.
+    unsafe { libc::dl_iterate_phdr(Some(first), (&raw mut result).cast()) };
+    result
+}
+
+/// The addresses of the executable, with its statics.
+pub(crate) fn image() -> Range<usize> {
+    let (start, headers) = headers();
+    start..start + headers.iter().map(|header| header.p_vaddr + header.p_memsz).max().unwrap_or(0) as usize
+}
+
+/// The writable segments of the executable. Parts of those are read-only after relocation.
+pub(crate) fn statics() -> Vec<Range<usize>> {
+    let (start, headers) = headers();
+    let writable = headers.iter().filter(|it| it.p_type == libc::PT_LOAD && it.p_flags & libc::PF_W != 0);
+    writable.map(|it| start + it.p_vaddr as usize..start + (it.p_vaddr + it.p_memsz) as usize).collect()
 }
 
 pub(crate) fn set_map(map: Vec<u8>) {
@@ -201,6 +212,26 @@ pub(crate) fn panicking() -> u32 {
         return offsets.take(PANIC_FRAMES).fold(0, |hash, offset| mix(hash, offset.into())) as u32;
     }
     classified(addresses).find(|(_, code)| *code >= Code::Crate).map_or(0, |(address, _)| address)
+}
+
+/// Whose code is the innermost of the program or the runtime, among these return `addresses`. This is [`Code::Glue`] if there is no such
+/// code, and `None` in the fast build. Unlike other walks, this one also works in an execution that needs no stacks.
+fn innermost_code(addresses: impl Iterator<Item = usize> + Clone) -> Option<Code> {
+    MAP.get().filter(|(_, map)| !map.is_empty())?;
+    Some(classified(addresses).map(|(_, code)| code).find(|code| *code >= Code::Runtime).unwrap_or(Code::Glue))
+}
+
+/// Whose code has made the present call, as [`innermost_code`] defines that.
+pub(crate) fn calling_code() -> Option<Code> {
+    // SAFETY: it is this thread's stack.
+    innermost_code(unsafe { return_addresses(own_stack()) })
+}
+
+/// Whether only std's code is left on this thread's stack, from the `instruction` with this `frame` pointer outwards.
+pub(crate) fn is_at_root(instruction: usize, frame: usize) -> bool {
+    // SAFETY: it is this thread's stack.
+    let callers = unsafe { return_addresses_from(frame, own_stack()) };
+    innermost_code([instruction].into_iter().chain(callers)) == Some(Code::Glue)
 }
 
 /// The calls that have led to the present one, down to the first of the runtime's.

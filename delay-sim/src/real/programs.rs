@@ -60,6 +60,8 @@ pub(crate) struct Resources {
     /// The program whose record lock this program waits for.
     pub(crate) awaited_holder: Option<usize>,
     pub(crate) has_foreign_child: bool,
+    /// The program has listened, or has bound a UDP socket to a port of its choice.
+    pub(crate) is_server: bool,
 }
 
 impl Resources {

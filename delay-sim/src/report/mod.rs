@@ -51,6 +51,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl 
 /// Collects the facts that the history and the devices can tell only at the end.
 fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     devices.tasks.judge_panics(scheduler);
+    devices.hosts.judge_exits(scheduler);
     let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, .. } = scheduler;
     io_errors.judge_at_end(facts);
     log.hand_over();

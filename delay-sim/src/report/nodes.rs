@@ -26,7 +26,7 @@ pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &
 /// `store/task 3` is the third task of the node `store`. The numbers go on after a restart.
 fn rename_tasks(scheduler: &Scheduler, hosts: &Hosts, replies: &mut [Reply]) {
     let (mut names, mut counts) = (BTreeMap::new(), BTreeMap::new());
-    for process in scheduler.processes.iter().filter(|it| hosts.is_node(it.host)) {
+    for process in scheduler.processes.iter().filter(|it| hosts.is_started_node(it.host)) {
         let kind = programs::split_name(&process.name).1.split(' ').next().unwrap_or_default();
         let number = counts.entry((process.host, kind)).and_modify(|count| *count += 1).or_insert(1);
         names.insert(process.name.as_str(), format!("{}/{kind} {number}", hosts.name(process.host).escape_debug()));

@@ -9,6 +9,7 @@ mod body;
 pub(crate) mod budgets;
 pub(crate) mod clock;
 pub(crate) mod lateness;
+pub(crate) mod library_threads;
 mod light;
 pub(crate) mod node_clock;
 mod overtime;
@@ -42,6 +43,7 @@ use body::Body;
 use budgets::Budgets;
 use clock::Clock;
 use lateness::{Late, Timer};
+use library_threads::Tie;
 pub(crate) use light::ShortTurn;
 use node_clock::NodeClock;
 use queue::{Queue, Turn};
@@ -120,6 +122,7 @@ pub(crate) struct Process {
     pub(crate) host: usize,
     /// The number of its program (`programs.rs`).
     pub(crate) program: usize,
+    pub(crate) tie: Tie,
     pub(crate) has_ended: bool,
     /// What a thread has returned.
     pub(crate) result: usize,
@@ -277,8 +280,9 @@ impl Scheduler {
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();
         let hash = mix_bytes(self.schedule.seed, &name);
-        let Process { host, program, .. } = *self.me();
-        self.processes.push(Process { name, hash, deviations, site, host, program, ..Process::default() });
+        let Process { host, program, tie, .. } = *self.me();
+        let tie = if tie == Tie::Orphan { tie } else { Tie::Host };
+        self.processes.push(Process { name, hash, deviations, site, host, program, tie, ..Process::default() });
         self.processes.len() - 1
     }
 

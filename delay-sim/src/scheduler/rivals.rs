@@ -28,6 +28,7 @@ impl Scheduler {
         self.history.io_errors.delegates(self.current, process);
         let hosts = [self.current, process].map(|it| self.processes[it].host);
         self.workloads.wakes(hosts, &mut self.facts);
+        super::library_threads::meet(self, [self.current, process]);
         self.beats_timeout_of(process);
         let woken = &mut self.processes[process];
         let is_hurried = std::mem::take(&mut woken.is_hurried) || woken.favours > 0;

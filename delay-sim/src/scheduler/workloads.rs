@@ -28,7 +28,7 @@ impl Workloads {
     }
 
     /// Whether `host` is the test's own, or that of a workload. Any other host is a `Node`, which shares nothing.
-    fn is_in_test_process(&self, host: usize) -> bool {
+    pub(crate) fn is_in_test_process(&self, host: usize) -> bool {
         host == 0 || self.nodes.contains(&host)
     }
 
@@ -39,6 +39,10 @@ impl Workloads {
 
     pub(crate) fn end(&mut self) {
         self.running = None;
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.running.is_some()
     }
 
     /// Whether a crash of `host` lets its threads run on.

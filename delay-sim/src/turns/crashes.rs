@@ -3,12 +3,16 @@
 //! The crash of a workload that shares threads with its test is *deferred* (`scheduler/workloads.rs`). The crash only chooses the state
 //! of the disk, and everything runs on. Once the workload has ended, its later changes are undone and the files get that state.
 
-use super::{Sim, incident::Faults, programs};
+use super::{Sim, incident::Faults, nodes, programs};
 use crate::{
     devices::{disk::crash::Crash, fault_points::Before, incident::Call, outages::Outage},
     machine::frames,
-    real::files::{Files, close_all, crash::Cause, locks::release_all},
-    scheduler::Wait,
+    real::files::{
+        Files, close_all,
+        crash::{Cause, Reverted},
+        locks::release_all,
+    },
+    scheduler::{Wait, programs::TEST},
     wire::{End, Kind, Rule, Site},
 };
 use std::io;
@@ -60,6 +64,27 @@ impl Node<'_> {
         true
     }
 
+    /// The running thread of this node calls `exit`. The disk loses nothing, and the node stays down until the test restarts it.
+    pub(crate) fn exit(&mut self, code: i32) -> ! {
+        let host = self.host;
+        nodes::note_exit(self.sim, format!("exits with code {code}"), code != 0);
+        if let Some(exit) = self.sim.devices.hosts.unread_exits.get_mut(&TEST) {
+            // Nobody can read this status.
+            exit.counts_from = 0;
+            self.sim.end(End::Exit, "");
+        }
+        self.sim.files.record_stores(self.sim.scheduler);
+        let locked = Files::files_with_process_locks(self.sim.scheduler, &mut self.sim.devices.kernel, host);
+        self.release_locks();
+        let result = self.sim.files.restore_after_power_cut(host, &Reverted::new(), locked);
+        self.sim.after_restoring(result);
+        close_all(self.sim.scheduler, &mut self.sim.devices.kernel, host);
+        programs::end_with_host(self.sim, host);
+        self.sim.devices.hosts.exit(self.sim.scheduler, host);
+        self.sim.deliver();
+        nodes::stop_thread(self.sim)
+    }
+
     pub(crate) fn restart(&mut self) {
         self.sim.files.record_stores(self.sim.scheduler);
         self.crash(Cause::Restart);
@@ -95,7 +120,7 @@ impl Node<'_> {
         self.check_obstacles();
         let state =
             self.sim.files.choose_state(self.sim.scheduler, &mut self.sim.devices.fault_points, crash, cause)?;
-        let locked = Files::files_with_process_locks(&mut self.sim.devices.kernel, host);
+        let locked = Files::files_with_process_locks(self.sim.scheduler, &mut self.sim.devices.kernel, host);
         self.release_locks();
         self.sim.files.restore_after_power_cut(host, &state, locked)
     }
@@ -143,6 +168,7 @@ impl Sim {
             self.files.defer_crash(host, state);
         } else {
             Node { sim: self, host }.crash(Cause::Fault(state, before));
+            nodes::stop_if_orphan(self);
             self.switch();
         }
     }

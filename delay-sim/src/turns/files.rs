@@ -1,6 +1,6 @@
 //! The steps before calls on files.
 
-use super::{Sim, conflicts::touch_file, incident::Faults};
+use super::{Sim, conflicts::touch_file, incident::Faults, nodes};
 use crate::{
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
@@ -22,6 +22,7 @@ impl Sim {
         self.scheduler.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.scheduler.me().is_at_file_call = false;
+        nodes::stop_if_orphan(self);
         narrate_file(self.scheduler, &path);
         touch_file(self, path, usage);
     }

@@ -67,6 +67,7 @@ impl<'a> Faults<'a> {
 
     /// If the host of the running process is paused or has crashed, lets others run until it resumes.
     pub(crate) fn stop_with_host(&mut self) {
+        super::nodes::stop_if_orphan(self.sim);
         let host = self.sim.scheduler.me().host;
         if self.sim.scheduler.me().has_crashed || self.sim.scheduler.paused_hosts.contains(&host) {
             self.sim.scheduler.enqueue(self.sim.scheduler.current, Turn::Ranked);
@@ -108,6 +109,7 @@ impl<'a> Faults<'a> {
         if time > 0 {
             let deadline = self.sim.scheduler.clock.after(time);
             self.sim.pause(Wait::Time, Some(deadline));
+            super::nodes::stop_if_orphan(self.sim);
         }
     }
 

@@ -16,6 +16,7 @@ pub(crate) mod crashes;
 pub(crate) mod files;
 pub(crate) mod incident;
 pub(crate) mod memory;
+pub(crate) mod nodes;
 pub(crate) mod programs;
 mod steps;
 pub(crate) mod threads;

@@ -3,18 +3,17 @@
 use super::{
     Sim,
     conflicts::{self, Subject},
-    threads,
+    nodes, threads,
 };
 use crate::{
     history::races::Use,
     kernel::Counter,
-    machine::frames,
     real::{files, programs::Resources},
     scheduler::{
         Wait,
         programs::{self, TEST},
     },
-    wire::{End, Kind},
+    wire::End,
 };
 use libc::c_void;
 use std::{mem, ptr};
@@ -159,7 +158,7 @@ fn release(sim: &mut Sim, program: usize, Resources { gates, maps, keys, .. }: &
 /// Ends the running program with a `status` for `waitpid`. A report shows the `event`, which is a sentence without its subject.
 pub(crate) fn end_running(sim: &mut Sim, status: i32, event: Option<String>) -> ! {
     if let Some(text) = event {
-        sim.scheduler.note(Kind::Note, frames::site(), 0, text);
+        nodes::note_exit(sim, text, true);
     }
     let program = sim.programs.running;
     Target { sim, program }.end(status);
@@ -169,6 +168,8 @@ pub(crate) fn end_running(sim: &mut Sim, status: i32, event: Option<String>) -> 
 
 /// Ends the programs of a `host` that has crashed.
 pub(super) fn end_with_host(sim: &mut Sim, host: usize) {
+    // The task that was about to read an exit status is gone.
+    sim.devices.hosts.unread_exits.retain(|program, _| sim.programs.all[*program].host != host);
     for program in 1..sim.programs.all.len() {
         if sim.programs.all[program].host == host && sim.programs.all[program].status.is_none() {
             Target { sim, program }.end(libc::SIGKILL);

@@ -28,6 +28,14 @@ named! {
         PausesTime = "pauses-time",
         /// With their names, each before a tab.
         HasNodes = "has-nodes",
+/// A program that listens has become a node, although the test has not started that program through `Node::start`.
+HasServerNodes = "has-server-nodes",
+/// A node has exited with an error, and the test has not read the status.
+NodeExits = "node-exits",
+/// A thread that a library has started on a node has left that node. The fast build cannot tell such threads from others.
+OutlivesNode = "outlives-node",
+/// Two nodes have written to one file. The text is the name of the first such file.
+NodesShareFile = "nodes-share-file",
         /// The names of the hosts, each with a tab after it. Only an execution with a timeline says this.
         Hosts = "hosts",
         /// The runtime of the test's function has run a task on that function's thread.

@@ -107,6 +107,9 @@ pub enum Rule {
     ThreadReuse,
     /// The workspace's executables run inside the simulation. In older traces every child process is real.
     Programs,
+    /// A node fails as a process does, a program that listens becomes a node, and a set-up's writes count as synced. In older traces
+    /// `exit` ends the whole test, a crash stops a library's threads, and the loss of a directory takes other nodes' files along.
+    NodeProcesses,
 }
 
 impl Rule {
@@ -142,7 +145,7 @@ impl Rule {
             | Self::SimulatedWakers
             | Self::FreedMemory
             | Self::SpinLocks => 6,
-            Self::Placeholders | Self::ThreadReuse | Self::Programs | Self::PresentWording => 7,
+            Self::Placeholders | Self::ThreadReuse | Self::Programs | Self::NodeProcesses | Self::PresentWording => 7,
         }
     }
 }

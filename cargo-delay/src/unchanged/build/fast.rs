@@ -3,8 +3,9 @@
 //! The hooks on atomic operations are inserted before any optimisation, so both binaries call the same hooks. The stacks differ,
 //! so the fast build runs only the schedules that need no stack. Reports, traces and pins always come from the ordinary build.
 
+use super::executables::Executables;
 use crate::{
-    build::{self, binary::TestBinary, instrument, workspace::Workspace, wrapper::NO_LINTS},
+    build::{self, binary::TestBinary, instrument, wrapper::NO_LINTS},
     cli::cargo::CargoArgs,
     exit::error::Error,
 };
@@ -12,6 +13,7 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
     process::Command,
+    time::UNIX_EPOCH,
 };
 
 /// The flags with which the fast build optimises a crate. A dependency gets one codegen unit, which allows the most inlining.
@@ -37,15 +39,25 @@ fn link(ordinary: &Path) -> PathBuf {
     ordinary.with_extension("fast")
 }
 
-/// The fast build of the `ordinary` binary, unless there is none or the code has changed since.
-pub(crate) fn find(ordinary: &Path) -> Option<PathBuf> {
-    let link = link(ordinary);
-    let [linked, built] = [&link, ordinary].map(|path| path.symlink_metadata().and_then(|it| it.modified()).ok());
-    (linked? >= built? && link.exists()).then_some(link)
+/// The fast build of the `ordinary` binary, unless there is none or the code has changed since. Cargo does not rebuild a test after an
+/// edit of the workspace's `executables`, so the time of that list counts too.
+pub(crate) fn find(ordinary: &Path, executables: Option<&Path>) -> Option<PathBuf> {
+    let (link, modified) = (link(ordinary), |path: &Path| path.symlink_metadata().and_then(|it| it.modified()).ok());
+    let built = modified(ordinary)?.max(executables.and_then(modified).unwrap_or(UNIX_EPOCH));
+    (modified(&link)? >= built && link.exists()).then_some(link)
 }
 
-fn replace_link(ordinary: &Path, fast: &Path) -> io::Result<()> {
-    let link = link(ordinary);
+/// The link to the list of the workspace's executables that belongs to the fast build of a `binary`.
+fn executables_link(binary: &Path) -> PathBuf {
+    binary.with_extension("fast-executables")
+}
+
+/// The list of the workspace's optimised executables, if `binary` is a fast build that has any.
+pub(crate) fn executables(binary: &Path) -> Option<PathBuf> {
+    fs::read_link(executables_link(binary)).ok().filter(|_| link(binary) == binary)
+}
+
+fn replace_link(link: PathBuf, fast: &Path) -> io::Result<()> {
     let _ = fs::remove_file(&link);
     #[cfg(unix)]
     return std::os::unix::fs::symlink(fast, link);
@@ -55,7 +67,7 @@ fn replace_link(ordinary: &Path, fast: &Path) -> io::Result<()> {
 
 /// Compiles a fast build of each `ordinary` test binary, and links it beside that binary. `cargo` turns arguments into a build command.
 pub(super) fn build(
-    workspace: &Workspace,
+    executables @ &Executables { workspace, .. }: &Executables<'_>,
     ordinary: &[&TestBinary],
     arguments: &CargoArgs,
     cargo: impl FnOnce(&CargoArgs) -> Command,
@@ -64,12 +76,16 @@ pub(super) fn build(
     let targets = workspace.targets().filter(|(package, it)| is_wanted(build::binary_id(package, &it.name, &it.kind)));
     let mut arguments = arguments.clone();
     arguments.select(&targets.map(|(_, target)| target).collect::<Vec<_>>());
-    for fast in build::binaries(workspace, &build::run_cargo(cargo(&arguments))?, &arguments, |_| true) {
+    let products = build::run_cargo(cargo(&arguments))?;
+    let list = executables.prepare(&products.programs)?;
+    for fast in build::binaries(workspace, &products, &arguments, |_| true) {
         if let Some(TestBinary { path, .. }) = ordinary.iter().find(|binary| binary.id == fast.id) {
             let linked = if *path == fast.path {
                 Err(io::ErrorKind::AlreadyExists.into())
             } else {
-                replace_link(path.as_ref(), fast.path.as_ref())
+                list.iter()
+                    .try_for_each(|list| replace_link(executables_link(path.as_ref()), list))
+                    .and_then(|()| replace_link(link(path.as_ref()), fast.path.as_ref()))
             };
             linked.map_err(|error| Error::File { path: path.into(), error })?;
         }

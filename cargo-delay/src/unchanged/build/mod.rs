@@ -86,7 +86,11 @@ pub(super) fn build(
     let libraries: Vec<String> = products.libraries.keys().cloned().collect();
     let executables = Executables { workspace, kind, libraries: &libraries }.prepare(&products.programs)?;
     let slow: Vec<_> = binaries.iter().filter(|binary| arguments.slow.binaries.contains(&binary.id)).collect();
-    let build_fast = || fast::build(workspace, &slow, arguments, |it| cargo(BuildKind::Fast, it));
+    let build_fast = || {
+        fast::build(&Executables { workspace, kind: BuildKind::Fast, libraries: &libraries }, &slow, arguments, |it| {
+            cargo(BuildKind::Fast, it)
+        })
+    };
     if !slow.is_empty() && BuildKind::Fast.with_heartbeat(output, build_fast).is_err() {
         eprintln!("warning: the fast build has failed, so random incidents run in the ordinary build, which is slower");
         // If the user's profile sets the codegen units of all packages, the fast build has replaced the ordinary binary.

@@ -1,15 +1,27 @@
-//! Names the failures that the driver has set aside, and saves a trace of each.
+//! Names the schedules that neither pass nor count as failures, and saves traces of those.
 
 use super::session::Session;
-use delay_driver::excuse::ExcusedFailure;
+use delay_driver::{driver::Runner as _, excuse::ExcusedFailure};
 use delay_formats::{
     numbers::count,
     protocol::{Event, SetAside},
 };
-use delay_sim::scenario::REQUESTS;
+use delay_sim::{scenario::REQUESTS, wire::Schedule};
 use std::io;
 
 impl Session {
+    /// Names the task that has used up the steps of an incident, and saves a trace of that incident.
+    pub(super) fn explain_cut(&mut self, schedule: &Schedule) -> io::Result<()> {
+        self.driver.runner.renew_deadline();
+        let execution = self.driver.narrate(schedule)?;
+        let story = self.story(&execution)?;
+        let busy = story.busiest_task().map(|task| format!(", most of them in {task}")).unwrap_or_default();
+        let replay = self.command("replay", &self.save(schedule, &story, None, ".too-long")?, &execution);
+        self.emitter
+            .send(Event::Note { text: format!("an incident has used up its steps{busy}; replay it with: {replay}") });
+        Ok(())
+    }
+
     /// Tells the runner of each distinct failure, and returns the lines for the details. Each failure costs an execution, so
     /// this happens only if the user gets to see the details.
     pub(super) fn name_excused_failures(&mut self) -> io::Result<Vec<String>> {

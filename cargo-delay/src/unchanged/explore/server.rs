@@ -26,11 +26,14 @@ use delay_formats::{
 use delay_sim::{
     access::ACCESS_ENV,
     places::PLACES_ENV,
-    wire::{Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, THREADS_MAX, executable::EXECUTABLES_ENV},
+    wire::{
+        Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, Settings, THREADS_MAX, executable::EXECUTABLES_ENV,
+    },
 };
 use std::{
     collections::{HashMap, hash_map::Entry},
     io::{self, Read as _, Write as _},
+    mem,
     path::{Path, PathBuf},
     process::Command,
     slice::SliceIndex,
@@ -62,6 +65,8 @@ pub(super) struct Server {
     emitter: &'static Emitter,
     constants: Constants<'static>,
     started: Instant,
+    /// The user knows that two nodes write to one file.
+    has_warned_of_file: bool,
     pub(super) progress: Progress,
     /// The file of the request, which the command removes to ask for an early end.
     pub(super) request: Option<PathBuf>,
@@ -87,9 +92,11 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
     let mut command = command(job, binary, through);
     // The map of the code describes only the ordinary binary.
     command.env(MAP_ENV, if binary == job.binary { &job.map } else { Path::new("") });
-    command.envs(job.executables.iter().map(|list| (EXECUTABLES_ENV, list)));
-    // Nodes need the package `delay-tokio`, which also sets this field.
-    command.envs(job.denies_all.then_some((NODES_ENV, "1")));
+    let executables = job.executables.as_ref().map(|list| fast::executables(binary).unwrap_or_else(|| list.clone()));
+    command.envs(executables.map(|list| (EXECUTABLES_ENV, list)));
+    // `Node` needs the package `delay-tokio`, which also sets `denies_all`. With faults, any program that listens is a node too.
+    let has_faults = || job.policy.settings.parse().is_ok_and(|it: Settings| !it.faults.is_empty());
+    command.envs((job.denies_all || job.executables.is_some() && has_faults()).then_some((NODES_ENV, "1")));
     // These would cost time in every execution, change its steps, or leave files for failing schedules.
     command.env_remove("TERM").env("RUST_BACKTRACE", "0").env_remove("RUST_LIB_BACKTRACE").env("INSTA_UPDATE", "no");
     command
@@ -108,7 +115,7 @@ impl Server {
         let access = tempfile::NamedTempFile::with_suffix_in(".access", scratch)?.path().to_owned();
         Ok(Self {
             processes: HashMap::new(),
-            fast_build: fast::find(&job.binary),
+            fast_build: fast::find(&job.binary, job.executables.as_deref()),
             scratch: scratch.to_owned(),
             lookahead: Some(Lookahead::new()),
             job,
@@ -120,6 +127,7 @@ impl Server {
             emitter,
             constants: Constants::of(&job.binary),
             started: Instant::now(),
+            has_warned_of_file: false,
             progress: Progress::default(),
             request: None,
             terms: None,
@@ -223,6 +231,14 @@ impl Runner for Server {
             execution.end_text = format!("it keeps more than {} at once{place}", count(THREADS_MAX as u64, "thread"));
         }
         self.lookahead.take_if(|_| execution.has(Fact::SharesFiles) || execution.has(Fact::OutsideWork));
+        if let Some(file) = execution.facts.get(&Fact::NodesShareFile)
+            && !mem::replace(&mut self.has_warned_of_file, true)
+        {
+            let text = format!(
+                "two nodes write to the file {file}; real machines have separate disks, so give each node its own directory"
+            );
+            self.emitter.send(Event::Warning { text });
+        }
         self.gateway.learn_databases(schedule, &execution)?;
         let (elapsed_ms, progress) = (self.elapsed().as_millis() as u64, &mut self.progress);
         progress.executions += 1;
@@ -265,6 +281,10 @@ impl Runner for Server {
         };
         self.emitter.send(Event::Failing(Failing { text: format!("{what}, {origin}"), elapsed_ms }));
         Ok(())
+    }
+
+    fn is_in_test_function(&self, code: u32) -> io::Result<bool> {
+        Ok(self.names.get(self.job)?.frame(code).symbol.starts_with(&format!("{}::{}", self.job.krate, self.job.path)))
     }
 
     fn is_constant(&mut self, word: &str) -> bool {

@@ -17,6 +17,7 @@ pub(super) fn symptom(names: &Names, job: &Job, execution: &Execution, expected:
     match (panic.filter(|_| execution.failure() != Some(Failure::DataRace)), execution.failure()) {
         (Some(panic), _) => of_panic(names, job, execution, panic),
         (None, Some(Failure::Signal(signal))) => format!("signal {signal}"),
+        (None, Some(Failure::NodeExit)) => "exit of a node".to_owned(),
         (None, Some(Failure::DataRace)) => accessing_functions(names, &execution.events),
         (None, Some(Failure::FreedMemory)) => {
             format!("freed memory in {}", accessing_functions(names, &execution.events))

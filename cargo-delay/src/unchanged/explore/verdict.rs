@@ -209,6 +209,9 @@ impl Session {
             self.emitter.send(Event::Accepted { name, is_found });
         }
         statement.lines.extend(self.name_excused_failures()?);
+        if let Some(schedule) = survey.cut_incident() {
+            self.explain_cut(schedule)?;
+        }
         statement
             .lines
             .extend(policy.accepted.iter().map(|risk| format!("`{risk}` was not looked for: {FILE} accepts it")));

@@ -4,7 +4,7 @@
 //! those that lose or keep a single call, and those that tear a write. The rest are all other subsets if there are few changes,
 //! and random subsets otherwise. A state is skipped if a program could not tell it from an earlier one.
 
-use super::{Cell, Change, Inode, Value, inodes, trimmed};
+use super::{Cell, Change, Edit, Inode, Value, inodes, trimmed};
 use crate::wire::mix;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -51,6 +51,15 @@ impl Crash {
     pub(crate) fn changed_inodes(&self) -> Vec<Inode> {
         let mut seen = BTreeSet::new();
         self.changes.iter().flat_map(Change::cells).map(Cell::inode).filter(|inode| seen.insert(*inode)).collect()
+    }
+
+    /// The inodes whose creation is among the `lost` changes.
+    pub(crate) fn lost_inodes(&self, lost: &[bool]) -> impl Iterator<Item = Inode> {
+        let changes = self.changes.iter().zip(lost).filter(|(_, is_lost)| **is_lost);
+        changes.filter_map(|(change, _)| match change.edits[..] {
+            [Edit { after: Value::Link(inode), .. }] => inode,
+            _ => None,
+        })
     }
 
     pub(crate) fn losing_all(&self) -> Lost {

@@ -32,6 +32,7 @@ const SECTOR_BYTES: u64 = 512;
 
 /// The newest so many unsynced changes decide whether two crash points are alike.
 const SHAPE_CHANGES: usize = 256;
+const PATH_DEPTH_MAX: usize = 64;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Cell {
@@ -148,6 +149,10 @@ pub(crate) struct Disk {
     changes: Vec<Change>,
     /// The host whose changes no sync makes durable, because all of them are going to be undone.
     doomed_host: Option<usize>,
+    /// For each inode whose name was recorded: the directory of that name.
+    parents: BTreeMap<Inode, Inode>,
+    /// For each file: the node that has written to it last.
+    writers: BTreeMap<Inode, usize>,
     /// Grows whenever changes stop being unsynced.
     pub(super) generation: u64,
 }
@@ -162,6 +167,8 @@ impl Disk {
             is_strict,
             changes: Vec::new(),
             doomed_host: None,
+            parents: BTreeMap::new(),
+            writers: BTreeMap::new(),
             generation: 0,
         }
     }
@@ -184,6 +191,42 @@ impl Disk {
     pub(crate) fn change_names(&mut self, call: Call, mut edits: Vec<Edit>) {
         edits.retain(|edit| edit.before != edit.after);
         self.changes.extend((!edits.is_empty()).then(|| Change { call: Arc::new(call), edits }));
+    }
+
+    /// `host` has made these `edits` of names. The directories above a new name now survive the crash of any other host.
+    pub(crate) fn note_names(&mut self, host: usize, edits: &[Edit]) {
+        for edit in edits {
+            if let Value::Link(Some(inode)) = edit.after {
+                self.parents.insert(inode, edit.cell.inode());
+                // A new file may have the number of a removed one.
+                if edits.len() == 1 {
+                    self.writers.remove(&inode);
+                }
+                self.sync_path_of_others(host, edit.cell.inode());
+            }
+        }
+    }
+
+    /// The node `host` writes to `file`, whose path now survives the crash of any other host. Returns whether another node has written
+    /// to that file before.
+    pub(crate) fn note_writer(&mut self, host: usize, file: Inode) -> bool {
+        let before = self.writers.insert(file, host);
+        if before != Some(host) {
+            self.sync_path_of_others(host, file);
+        }
+        before.is_some_and(|other| other != host)
+    }
+
+    /// Syncs the names that other hosts than `host` have given to `inode` and to the directories above.
+    fn sync_path_of_others(&mut self, host: usize, inode: Inode) {
+        let path = std::iter::successors(Some(inode), |inode| self.parents.get(inode).copied());
+        // Reused numbers can make a cycle.
+        let path: Vec<_> = path.take(PATH_DEPTH_MAX).map(|it| Value::Link(Some(it))).collect();
+        let is_on_path =
+            |change: &Change| change.call.host != host && change.edits.iter().any(|edit| path.contains(&edit.after));
+        if self.changes.iter().any(is_on_path) {
+            self.commit(is_on_path);
+        }
     }
 
     /// Records the difference between two images of the same part of `file`.
@@ -260,6 +303,10 @@ impl Disk {
             Cell::Name(..) => false,
         };
         self.commit(|change| change.cells().any(is_synced));
+    }
+
+    pub(crate) fn sync_all_hosts(&mut self) {
+        self.commit(|_| true);
     }
 
     pub(crate) fn sync_host(&mut self, host: usize) {

@@ -52,7 +52,8 @@ impl Call {
             _ if matches!(self, Self::Lookup(_)) => false,
             Fault::Duplicate => self.admits(Disruption::Duplicate),
             Fault::Partition | Fault::PartialPartition => self.peer().is_some_and(|peer| peer != host),
-            Fault::Crash | Fault::Pause => hosts.is_node(host) || self.peer().is_some_and(|peer| hosts.is_node(peer)),
+            Fault::Crash => self.peer().into_iter().chain([host]).any(|end| hosts.is_started_node(end)),
+            Fault::Pause => self.peer().into_iter().chain([host]).any(|end| hosts.is_node(end)),
             Fault::IoError | Fault::Kill => false,
         }
     }

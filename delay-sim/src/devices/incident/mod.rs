@@ -182,7 +182,13 @@ impl Injector {
             Some(limits) => injection.lasts = injection.lasts.min(limits.longest),
             None => {}
         }
-        let is_up = |node: &usize| hosts.is_node(*node) && !outages.is_down(*node) && hosts.may_crash(scheduler, *node);
+        // A program has no statics in common with other hosts, so it can pause anywhere.
+        let pauses_program = |node| injection.disruption == Disruption::Pause && !hosts.is_started_node(node);
+        let is_up = |node: &usize| {
+            hosts.is_node(*node)
+                && !outages.is_down(*node)
+                && (pauses_program(*node) || hosts.may_crash(scheduler, *node))
+        };
         let node = hosts.named(&injection.host).filter(is_up);
         let groups =
             injection.groups.each_ref().map(|it| it.iter().filter_map(|it| hosts.index(it)).collect::<Vec<_>>());

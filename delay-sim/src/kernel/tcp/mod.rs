@@ -238,9 +238,17 @@ impl Kernel {
     pub(super) fn move_backlog(&mut self, listener: usize) {
         let host = self.sockets[listener].host;
         for waiting in self.sockets[listener].stream.as_ref().map(|stream| stream.queue.clone()).unwrap_or_default() {
-            let client = self.stream(waiting).other;
             self.sockets[waiting].host = host;
+            let client = self.stream(waiting).other;
             self.sockets[client].peer = self.sockets[client].peer.map(|peer| Endpoint { host, ..peer });
+        }
+    }
+
+    /// The other end of a connected `socket` learns which host has that socket now.
+    pub(super) fn tell_peer_of_host(&mut self, socket: usize) {
+        if self.sockets[socket].is(State::Connected) {
+            let (host, other) = (self.sockets[socket].host, self.stream(socket).other);
+            self.sockets[other].peer = self.sockets[other].peer.map(|peer| Endpoint { host, ..peer });
         }
     }
 

@@ -14,15 +14,18 @@ use crate::{
     machine::frames,
     real::descriptor::regular_file,
     scheduler::Scheduler,
-    wire::revision,
+    wire::{Fact, Kind, Rule, Site, revision},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io,
-    os::unix::fs::MetadataExt as _,
+    os::unix::fs::{MetadataExt as _, OpenOptionsExt as _},
     path::PathBuf,
 };
+
+const DIRECTORY_REMEDY: &str = "if that directory is older in production, call `explore_from_here()` after the nodes have started; \
+    all earlier writes then count as synced";
 
 /// Who picks the state of the disk.
 #[derive(Clone, Copy)]
@@ -89,6 +92,15 @@ impl Files {
         if !lost.is_empty() || matches!(cause, Cause::Fault(..)) {
             crash.narrate_state(scheduler, lost, is_syncing);
         }
+        let is_directory = |inode| self.inodes.handle(inode).metadata().is_ok_and(|it| it.is_dir());
+        let has_no_set_up = scheduler.facts.has(Fact::HasNodes) && !scheduler.facts.has(Fact::SkipsSetUp);
+        if scheduler.limits.is_narrated
+            && has_no_set_up
+            && !scheduler.workloads.is_running()
+            && crash.lost_inodes(lost).any(is_directory)
+        {
+            scheduler.note(Kind::Disk, Site::default(), 0, DIRECTORY_REMEDY.to_owned());
+        }
         Ok(reverted(crash, lost))
     }
 
@@ -115,10 +127,18 @@ impl Files {
 
     /// The files on which `host` has used `F_SETLK`. Such locks belong to the process, so a library such as SQLite lists them in a
     /// static, by inode. That list survives the crash, and the files get new inodes to escape it.
-    pub(crate) fn files_with_process_locks(kernel: &mut KernelDevice, host: usize) -> BTreeSet<(Inode, PathBuf)> {
+    pub(crate) fn files_with_process_locks(
+        scheduler: &Scheduler,
+        kernel: &mut KernelDevice,
+        host: usize,
+    ) -> BTreeSet<(Inode, PathBuf)> {
         let descriptors =
             kernel.table().iter_mut().filter_map(|(fd, it)| it.process_locker.take_if(|it| *it == host).map(|_| fd));
         let descriptors: Vec<i32> = descriptors.collect();
+        // No later file may get the number of such an inode, even if the crash or the node removes this file.
+        for fd in descriptors.iter().filter(|_| scheduler.follows(Rule::NodeProcesses)) {
+            std::mem::forget(File::options().read(true).custom_flags(libc::O_PATH).open(descriptor_path(*fd)));
+        }
         descriptors
             .into_iter()
             .filter_map(|fd| Some((regular_file(kernel, fd)?, fs::read_link(descriptor_path(fd)).ok()?)))

@@ -28,7 +28,7 @@ use crate::{
     },
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Act, Activity, Addresses, FILES, Fault, Rule, ServerExchange, Settings, mix},
+    wire::{Act, Activity, Addresses, FILES, Fact, Fault, Rule, ServerExchange, Settings, mix},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
@@ -286,6 +286,10 @@ impl Files {
                 let written: Vec<u8> = bytes.take(length.min(BYTES_KEPT)).map(|at| after.byte(at)).collect();
                 (write.source, write.length, write.bytes) = (start as usize, length, Text::of_bytes(&written));
             }
+            let is_node = scheduler.follows(Rule::NodeProcesses) && !scheduler.workloads.is_in_test_process(call.host);
+            if is_node && self.disk.note_writer(call.host, file) && !scheduler.facts.has(Fact::NodesShareFile) {
+                scheduler.facts.learn(Fact::NodesShareFile, &shown(path));
+            }
             self.mappings.update(file, &before, &after);
             self.disk.change_contents(call, file, &before, &after);
         }
@@ -324,7 +328,7 @@ impl Files {
             let after = Value::Link(inodes.look_up(directory, &name)?);
             Ok(Edit { cell: Cell::Name(directory, name), before: Value::Link(before), after })
         };
-        let edits = before.and_then(|before| before.into_iter().map(edit).collect());
+        let edits: std::io::Result<Vec<Edit>> = before.and_then(|before| before.into_iter().map(edit).collect());
         if let Some(edits) = self.or_obstruct(scheduler, edits) {
             let name = |path: &PathBuf| match path.parent() {
                 Some(directory) if paths.iter().any(|it| it.parent() != Some(directory)) => {
@@ -340,6 +344,9 @@ impl Files {
                 ]
             });
             narrate_change(scheduler, &mut call, Act::Change, || format!("{} {}", wording.verb, names()));
+            if scheduler.follows(Rule::NodeProcesses) {
+                self.disk.note_names(host, &edits);
+            }
             self.disk.change_names(call, edits);
         }
         if host == 0 {

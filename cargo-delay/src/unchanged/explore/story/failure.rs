@@ -40,10 +40,13 @@ impl Story<'_> {
             }
             (_, Some(panic)) => return Some(self.explain_panic(panic)),
             (Failure::DataRace, _) => return Some(self.data_race()),
-            (Failure::FreedMemory | Failure::Signal(_), _) if let Some(fatal) = self.fatal_operation() => {
+            (Failure::FreedMemory | Failure::Signal(_) | Failure::NodeExit, _)
+                if let Some(fatal) = self.fatal_operation() =>
+            {
                 return Some(fatal);
             }
             (Failure::FreedMemory, _) => Violation::FreedMemory,
+            (Failure::NodeExit, _) => Violation::Described("a node exits with an error".to_owned()),
             (Failure::Signal(_), _) if let Some(task) = facts.get(&Fact::Overflow) => {
                 Violation::Overflow { task: task.clone() }
             }

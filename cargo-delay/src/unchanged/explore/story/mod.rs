@@ -145,6 +145,12 @@ impl<'a> Story<'a> {
         Some(places?.join(", ")).filter(|places| !places.is_empty() && !self.has_outage())
     }
 
+    /// The task that has taken the most steps, and its last place.
+    pub(super) fn busiest_task(&self) -> Option<String> {
+        let event = self.execution.events.iter().filter(|it| it.kind == Kind::Waits).max_by_key(|it| it.nth)?;
+        Some(format!("{}, at {}", event.task, self.names.place(event.site)))
+    }
+
     /// Such as "2 faults", for the deviations or the incident.
     fn departures(&self) -> String {
         match self.injections().len() {
@@ -173,7 +179,7 @@ impl<'a> Story<'a> {
 fn failing_event(execution: &Execution, events: &[Event]) -> Option<usize> {
     let kind = match execution.failure()? {
         Failure::DataRace => Kind::Conflict,
-        Failure::FreedMemory | Failure::Signal(_) => Kind::Fatal,
+        Failure::FreedMemory | Failure::Signal(_) | Failure::NodeExit => Kind::Fatal,
         _ => return None,
     };
     events.iter().rposition(|event| event.kind == kind)
