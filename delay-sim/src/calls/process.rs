@@ -8,9 +8,15 @@ use crate::{
 };
 use libc::c_void;
 
-/// Whether the calling thread belongs to a node within the test's own binary.
-fn is_on_node() -> bool {
-    Sim::enter().is_some_and(|mut sim| sim.programs.child().is_none() && nodes::is_on_node(&mut sim))
+/// The exit code with which `delay-testkit` and `delay-tokio` end the whole test after a panic.
+const PANIC_CODE: i32 = 101;
+
+/// Whether an exit with this `code` ends a node within the test's own binary, and not the test.
+fn ends_node(code: i32) -> bool {
+    Sim::enter().is_some_and(|mut sim| {
+        let ends_test = code == PANIC_CODE && !sim.scheduler.history.log.panics.0.is_empty();
+        sim.programs.child().is_none() && !ends_test && nodes::is_on_node(&mut sim)
+    })
 }
 
 fn exit_node(sim: &mut Sim, code: i32) -> ! {
@@ -29,9 +35,9 @@ fn exit_node(sim: &mut Sim, code: i32) -> ! {
 }
 
 wrap! {
-    fn exit(sim, code: i32) -> () where is_on_node() => { exit_node(sim, code) }
+    fn exit(sim, code: i32) -> () where ends_node(code) => { exit_node(sim, code) }
 
-    fn _exit(sim, code: i32) -> () where is_on_node() => { exit_node(sim, code) }
+    fn _exit(sim, code: i32) -> () where ends_node(code) => { exit_node(sim, code) }
 
     // Tests put the id in the names of files that they do not remove.
     fn getpid(sim) -> i32 {

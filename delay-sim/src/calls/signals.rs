@@ -48,8 +48,11 @@ pub(super) fn kill(sim: &mut Sim, process: i32, signal: i32) -> Option<i32> {
     let targets: Vec<usize> = targets.into_iter().filter(|it| !sim.programs.all[*it].is_reaped).collect();
     for &program in &targets {
         Subject::Status(program).touch(sim, if signal == 0 { Use::Read } else { Use::Write });
-        if signal != 0 && program != me && sim.programs.all[program].status.is_none() {
+        // A signal to a child that has just ended could also have come earlier.
+        if signal != 0 && program != me {
             race_with(sim, program);
+        }
+        if signal != 0 && program != me && sim.programs.all[program].status.is_none() {
             let target = if program == TEST { "the test" } else { &sim.programs.all[program].name };
             sim.scheduler.note(Kind::Note, frames::site(), 0, format!("sends {} to {target}", name(signal)));
             Target { sim, program }.signal(signal);

@@ -11,6 +11,8 @@ mod exports;
 mod guide;
 mod incidents;
 mod memory;
+#[cfg(target_arch = "x86_64")]
+mod node_processes;
 mod optimiser;
 mod options;
 mod postgres;
