@@ -24,6 +24,7 @@ pub mod alone;
 pub mod budget;
 mod checks;
 mod distinct;
+pub mod contrast;
 pub mod driver;
 pub mod excuse;
 pub mod execution;

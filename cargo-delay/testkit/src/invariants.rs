@@ -1,6 +1,6 @@
 //! Invariants over the states of several nodes or tasks. The functions have the same names as those for a `#[delay_test]`.
 
-use crate::is_explored;
+use crate::{is_explored, simulator::call};
 use std::{
     any::{Any, type_name},
     borrow::Cow,
@@ -106,7 +106,8 @@ pub fn observe<T: fmt::Debug + Send + 'static>(name: impl Into<Name>, value: T) 
         return;
     }
     let name = name.into();
-    let Specification { observed, invariants } = &mut *specification();
+    if call("wants values", "") { call("observe", &format!("{name} = {value:?}")); }
+let Specification { observed, invariants } = &mut *specification();
     observed.0.insert(name.clone(), Box::new(value));
     let guard = ExitOnPanic;
     for (invariant, holds) in invariants {

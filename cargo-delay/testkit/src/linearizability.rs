@@ -33,6 +33,13 @@ pub struct PendingCall<S: Sequential> {
     has_returned: bool,
 }
 
+/// Adds a `sentence` about a client to the timeline of a report.
+fn narrate(sentence: fmt::Arguments<'_>) {
+    if call("wants values", "") {
+        call("call", &sentence.to_string());
+    }
+}
+
 impl<S: Sequential> History<S> {
     /// An empty history of an object that begins in the state `initial`.
     pub fn new(initial: S) -> Self {
@@ -47,7 +54,8 @@ impl<S: Sequential> History<S> {
     #[expect(clippy::needless_pass_by_value, reason = "the model's `invoke` has the same parameters")]
     pub fn invoke(&self, client: impl fmt::Display, op: S::Op) -> PendingCall<S> {
         let client = client.to_string();
-        self.check(|checker| checker.invoke(&client, &op));
+        narrate(format_args!("calls {op:?} as client {client}"));
+self.check(|checker| checker.invoke(&client, &op));
         PendingCall { history: self.clone(), client, has_returned: false }
     }
 
@@ -80,6 +88,7 @@ impl<S: Sequential> PendingCall<S> {
     #[expect(clippy::needless_pass_by_value, reason = "the model's `ret` has the same parameter")]
     pub fn ret(mut self, result: S::Ret) {
         self.has_returned = true;
+narrate(format_args!("gets {result:?} as client {}", self.client));
         self.history.check(|checker| checker.ret(&self.client, &result, || ()));
     }
 

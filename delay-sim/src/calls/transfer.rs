@@ -35,11 +35,26 @@ pub(crate) struct Transfer<'a> {
     site: Site,
 }
 
+/// std's functions for different types of socket have the same machine code, so a report cannot tell them apart by their addresses.
+fn note_socket_type(sim: &mut Sim, fd: i32) {
+    if sim.scheduler.limits.is_narrated {
+        let name = match sim.devices.kernel.socket(fd) {
+            Some(socket) if sim.devices.kernel.sockets[socket].is_stream() => "TcpStream",
+            Some(_) => "UdpSocket",
+            None if crate::real::descriptor::is_datagram_socket(fd) => "UnixDatagram",
+            None => "UnixStream",
+        };
+        let stack = sim.scheduler.me().origin.stack;
+        sim.scheduler.facts.learn_item(Fact::SocketTypes, &format!("{stack} {name}"));
+    }
+}
+
 impl<'a> Transfer<'a> {
     /// Takes the step before the call.
     pub(super) fn begin(sim: &'a mut Sim, fd: i32, flags: i32) -> Self {
         let site = sim.before_socket_use();
         crate::turns::nodes::uses_socket(sim);
+note_socket_type(sim, fd);
         Descriptor { sim, fd }.inherit();
         Self { sim, fd, flags, site }
     }

@@ -1,6 +1,6 @@
 //! Answers the requests that a test makes itself. `wire/control.rs` says what each means.
 
-use super::{script::follow_script, slice::Slice};
+use super::{libraries::add_statement, script::follow_script, slice::Slice};
 use crate::{
     devices::{fault_points::Before, hosts::NodeEnd},
     machine::frames,
@@ -60,7 +60,10 @@ impl Sim {
             }
             (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
-            (Control::Undecided, _) => self.end(End::Unsupported, text),
+            (Control::WantsValues, _) => return self.scheduler.limits.log_level > 0,
+(Control::Observe, _) => _ = add_statement(self, Act::Observe, text),
+(Control::Call, _) => _ = add_statement(self, Act::Call, text),
+(Control::Undecided, _) => self.end(End::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
             (Control::AddNode, _) => return add_node(self, text),
             (Control::RunsClosuresOnNodes, _) => return self.scheduler.follows(Rule::WholeNodes),

@@ -1,12 +1,28 @@
-//! Answers the hooks in web frameworks and in SQLite's bindings. `wire/library.rs` says what each means.
+//! Answers the hooks in web frameworks, loggers and SQLite's bindings. `wire/library.rs` says what each means.
 
 use crate::{
     devices::{race::obstacles, sqlite::Sqlite},
     machine::frames,
-    scenario::Obstacle,
+    scenario::{Obstacle, Text},
     turns::Sim,
-    wire::{Fact, LibraryHook, Rule, Switch},
+    real::output, wire::{Act, Activity, Site, Fact, LibraryHook, Rule, Switch},
 };
+use std::sync::atomic::Ordering::Relaxed;
+
+/// The `log_level` of this execution's limits. Every log macro asks for that, so the answer must not enter the simulator.
+#[unsafe(no_mangle)]
+extern "C" fn delay_sim_log_level() -> usize {
+    output::LOG_LEVEL.load(Relaxed).into()
+}
+
+/// Adds what the running process says to the timeline, if the execution records that.
+pub(super) fn add_statement<'s>(sim: &'s mut Sim, act: Act, text: &str) -> Option<&'s mut Activity> {
+    let (host, is_recorded) = (sim.scheduler.me().host, sim.scheduler.limits.log_level > 0);
+    let activity = sim.scheduler.timeline().filter(|_| is_recorded)?.add_bytes(act, (host, host), text.as_bytes());
+    let own = frames::own_calls().last().copied().unwrap_or(0);
+    (activity.site, activity.stack) = (Site { callee: 0, caller: own, own }, 0);
+    Some(activity)
+}
 
 pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool {
     let (first, rest) = text.split_once(' ').unwrap_or_default();
@@ -33,7 +49,12 @@ pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool
             return !sim.scheduler.has(Switch::AsWritten);
         }
         LibraryHook::HandsOver => sim.devices.handlers.hands_over(sim.scheduler, text),
-        LibraryHook::WantsStatements => return Sqlite::is_logged(sim.scheduler),
+        LibraryHook::Log => {
+    let (header, message) = text.split_once('\n').unwrap_or_default();
+    add_statement(sim, Act::Log, message).into_iter().for_each(|it| it.text = Text(header.to_owned()));
+}
+LibraryHook::CallsMethod => _ = add_statement(sim, Act::Call, &format!("calls {text}")),
+LibraryHook::WantsStatements => return Sqlite::is_logged(sim.scheduler),
         LibraryHook::Statement => sim.devices.sqlite.executes(sim.scheduler, first, frames::site().own, rest),
     }
     true

@@ -148,3 +148,11 @@ pub(crate) fn real_position(fd: i32) -> i64 {
     // SAFETY: the call takes no pointer.
     unsafe { libc::lseek64(fd, 0, libc::SEEK_CUR) }
 }
+
+/// Whether the real socket `fd` keeps the boundaries of its messages.
+pub(crate) fn is_datagram_socket(fd: i32) -> bool {
+    let (mut kind, mut size) = (libc::SOCK_STREAM, size_of::<i32>() as u32);
+    // SAFETY: the call writes only these two locals.
+    unsafe { libc::getsockopt(fd, libc::SOL_SOCKET, libc::SO_TYPE, (&raw mut kind).cast(), &raw mut size) };
+    kind != libc::SOCK_STREAM
+}

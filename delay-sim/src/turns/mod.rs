@@ -38,7 +38,7 @@ use crate::{
         epochs::Epochs,
         files::Files,
         guard,
-        output::Output,
+        output::{self, Output},
         outside::{Outside, children},
         programs::Programs,
     },
@@ -102,7 +102,8 @@ impl Sim {
         if schedule.needs_no_stacks(*limits) {
             frames::skip_walks();
         }
-        let state = Box::new(State {
+        output::LOG_LEVEL.store(limits.log_level, Ordering::Relaxed);
+let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
             memory: Memory::new(&scheduler, memory::thread_key(gate), frames::place),
             files: Files::new(&schedule.settings),

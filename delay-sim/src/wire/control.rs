@@ -21,6 +21,12 @@ named! {
         ConditionHolds = "condition holds",
         /// The same.
         ConditionIsFalse = "condition is false",
+        /// The answer says whether the execution records the next two requests.
+        WantsValues = "wants values",
+        /// With the name and the value that were passed to `observe`.
+        Observe = "observe",
+        /// With a sentence about a call in a history.
+        Call = "call",
         /// With the reason why a check of the test cannot decide. Ends the execution without a verdict.
         Undecided = "undecided",
         /// Waits until all other processes wait.

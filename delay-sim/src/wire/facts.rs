@@ -38,6 +38,8 @@ OutlivesNode = "outlives-node",
 NodesShareFile = "nodes-share-file",
         /// The names of the hosts, each with a tab after it. Only an execution with a timeline says this.
         Hosts = "hosts",
+        /// For each stack of a narrated execution that uses a socket: its number, a space, std's type for that socket, and a tab.
+        SocketTypes = "socket-types",
         /// The runtime of the test's function has run a task on that function's thread.
         BodyRunsTasks = "body-runs-tasks",
         /// It has sent or connected to a simulated socket.

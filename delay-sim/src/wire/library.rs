@@ -1,4 +1,4 @@
-//! What the hooks in web frameworks and in SQLite's bindings tell the simulator. They cross as text, like a [`Control`](super::Control).
+//! What the hooks in web frameworks, loggers and SQLite's bindings tell the simulator. They cross as text, like a [`Control`](super::Control).
 
 use crate::text::named;
 
@@ -19,5 +19,9 @@ named! {
         WantsStatements = "wants statements",
         /// SQLite has executed a statement. With the address of the connection, a space, and the SQL.
         Statement = "statement",
+        /// With the text of an [`Act::Log`](super::Act::Log), a line break, and the message.
+        Log = "log",
+        /// With the path of a gRPC method that a client calls.
+        CallsMethod = "calls method",
     }
 }

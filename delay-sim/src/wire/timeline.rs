@@ -28,6 +28,12 @@ named! {
         Loss = "loss",
         /// One write to stdout or stderr.
         Print = "print",
+        /// An event of `log` or `tracing`. The text is its level, its target and its place, with spaces between them.
+        Log = "log",
+        /// A call of `observe`, with the name and the value as its bytes.
+        Observe = "observe",
+        /// A client begins or ends a call. The bytes are a sentence without its subject.
+        Call = "call",
         /// A timer fires.
         Timer = "timer",
         Start = "start",
@@ -91,6 +97,11 @@ record! {
 }
 
 impl Activity {
+/// Whether the program has written it for people to read.
+pub fn is_statement(&self) -> bool {
+matches!(self.act, Act::Print | Act::Log | Act::Observe | Act::Call)
+}
+
     /// Whether it is a fault, or another departure from the usual schedule.
     pub fn is_disruption(&self) -> bool {
         matches!(self.act, Act::Crash | Act::Outage | Act::Deviation)

@@ -39,8 +39,8 @@ fn link(ordinary: &Path) -> PathBuf {
     ordinary.with_extension("fast")
 }
 
-/// The fast build of the `ordinary` binary, unless there is none or the code has changed since. Cargo does not rebuild a test after an
-/// edit of the workspace's `executables`, so the time of that list counts too.
+/// The fast build of the `ordinary` binary, unless there is none or the code has changed since. `executables` is the file that lists
+/// the workspace's binaries. Its time counts too, because cargo does not rebuild a test when only such a binary changes.
 pub(crate) fn find(ordinary: &Path, executables: Option<&Path>) -> Option<PathBuf> {
     let (link, modified) = (link(ordinary), |path: &Path| path.symlink_metadata().and_then(|it| it.modified()).ok());
     let built = modified(ordinary)?.max(executables.and_then(modified).unwrap_or(UNIX_EPOCH));

@@ -1,4 +1,4 @@
-//! Adds hooks to copies of web frameworks, so that their requests race without an edit, and to SQLite's bindings, for reports.
+//! Adds hooks to copies of web frameworks, so that their requests race without an edit, and to SQLite's bindings, loggers and tonic, for reports.
 //!
 //! Each copy gets a module `__delay` from `library_hooks/`. Without `--race-requests`, no hook adds a step. Unlike tokio's hooks,
 //! these are optional: a version that they do not fit is compiled as it is, with a warning.
@@ -29,6 +29,12 @@ pub(super) struct Library {
 }
 
 const NO_RACES: &str = "`--race-requests` may miss the requests that do not go through a socket";
+
+const NO_EVENTS: &str = "reports do not show its events";
+
+/// The beginning of the module that both loggers share.
+const EVENTS: [&str; 2] = ["pub(crate) mod events {", include_str!("library_hooks/events.rs")];
+const TAKES_EVENT: &str = "if crate::__delay::tracing::takes(metadata, fields) { return; }";
 
 /// The modules of `delay-testkit` expect each other at the root of their crate.
 const TESTKIT_PATHS: Hook = ("lib.rs", At::End, "use __delay::{held, scenario, simulator};");
@@ -157,6 +163,39 @@ const LIBRARIES: &[Library] = &[
         module: &["pub(crate) mod sqlite {", include_str!("library_hooks/sqlite.rs"), "}"],
         hooks: &[("lib.rs", At::End, "pub use __delay::sqlite::{sqlite3_exec, sqlite3_step};")],
         loss: "reports do not show SQLite's statements",
+    },
+    Library {
+        name: "log",
+        oldest: (0, 4),
+        module: &[EVENTS[0], EVENTS[1], "} pub(crate) mod log {", include_str!("library_hooks/log.rs"), "}"],
+        hooks: &[
+            ("lib.rs", At::Body("pub fn max_level()"), "if __delay::events::level() > 0 { return __delay::log::max_level(); }"),
+            ("lib.rs", At::Body("pub fn logger()"), "if __delay::events::level() > 0 { return &__delay::log::Recorder; }"),
+        ],
+        loss: NO_EVENTS,
+    },
+    Library {
+        name: "tracing_core",
+        oldest: (0, 1),
+        module: &[EVENTS[0], EVENTS[1], "} pub(crate) mod tracing {", include_str!("library_hooks/tracing.rs"), "}"],
+        hooks: &[
+            ("metadata.rs", At::Body("pub fn current() -> Self"), "if crate::__delay::events::level() > 0 { return Self::TRACE; }"),
+            (
+                "callsite.rs",
+                At::Body("pub fn interest(&'static self)"),
+                "if crate::__delay::tracing::is_recorded(self.meta) { return Interest::always(); }",
+            ),
+            ("event.rs", At::Body("pub fn dispatch("), TAKES_EVENT),
+            ("event.rs", At::Body("pub fn child_of("), TAKES_EVENT),
+        ],
+        loss: NO_EVENTS,
+    },
+    Library {
+        name: "tonic",
+        oldest: (0, 5),
+        module: &[],
+        hooks: &[("client/grpc.rs", At::Body("pub async fn streaming<"), r#"crate::__delay::tell("calls method", path.path());"#)],
+        loss: "reports do not name gRPC calls",
     },
 ];
 

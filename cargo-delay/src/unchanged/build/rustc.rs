@@ -39,7 +39,7 @@ pub(crate) const LIBRARY: &str = "libdelay_sim.so";
 pub(super) const SIMULATOR_LOCK: &str = "sim/lock";
 
 /// Raise this when the wrapper builds differently with the same flags and hooks, so that earlier builds are discarded.
-pub(super) const REVISION: u32 = 8;
+pub(super) const REVISION: u32 = 9;
 
 /// From this minor version on, the multi-threaded runtime needs no further dependency, so it can be turned on here.
 const SELF_CONTAINED_MINOR: u32 = 39;

@@ -5,7 +5,7 @@ use delay_binaries::{
     names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Code, Event, Kind, Site, mix};
+use delay_sim::wire::{Fact, Code, Event, Kind, Site, mix};
 use std::{
     cell::RefCell,
     collections::{HashMap, HashSet},
@@ -85,7 +85,9 @@ pub(super) struct Calls<'a> {
     execution: &'a Execution,
     /// For each function of a dependency, its lines that are in any stack.
     lines: HashMap<String, HashSet<Option<String>>>,
-    known: RefCell<HashMap<(u32, Site), Rc<Call>>>,
+    /// By the number of a stack that uses a socket: std's type for that socket.
+socket_types: HashMap<u32, &'a str>,
+known: RefCell<HashMap<(u32, Site), Rc<Call>>>,
 }
 
 impl<'a> Calls<'a> {
@@ -95,7 +97,9 @@ impl<'a> Calls<'a> {
         for frame in addresses.into_iter().map(|it| names.frame(*it)).filter(|frame| frame.code == Code::Crate) {
             lines.entry(frame.symbol.clone()).or_default().insert(frame.line.clone());
         }
-        Self { names, execution, lines, known: RefCell::default() }
+        let typed = execution.items(Fact::SocketTypes).filter_map(|it| it.split_once(' '));
+let socket_types = typed.filter_map(|(stack, name)| Some((stack.parse().ok()?, name))).collect();
+Self { names, execution, lines, socket_types, known: RefCell::default() }
     }
 
     /// An event that is no operation may have the stack of another call. Its call is then read from its site alone.
@@ -112,12 +116,29 @@ impl<'a> Calls<'a> {
             of_site.dedup();
             let is_own_stack = fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
             let mut call = Call::of(&self.names, if is_own_stack { stack } else { &of_site });
-            let has_one_line = |frame: &Frame| self.lines.get(&frame.symbol).is_some_and(|lines| lines.len() == 1);
+            if let Some(name) = self.socket_types.get(&number).filter(|_| is_own_stack).and_then(|it| on_socket(it, &call.name)) {
+call.name = name;
+}
+let has_one_line = |frame: &Frame| self.lines.get(&frame.symbol).is_some_and(|lines| lines.len() == 1);
             call.is_in_wrapper = matches!(&call.library[..], [inner, _, ..] if has_one_line(inner));
             Rc::new(call)
         };
         Rc::clone(self.known.borrow_mut().entry((number, site)).or_insert_with(read))
     }
+}
+
+/// The `name` of a function of some socket, for a socket of the type `actual`. The linker merges such functions if their code is equal.
+fn on_socket(actual: &str, name: &str) -> Option<String> {
+    const TYPES: [&str; 4] = ["TcpStream", "UnixStream", "UdpSocket", "UnixDatagram"];
+    let (_, method) = name.split_once("::").filter(|(owner, _)| TYPES.contains(owner) && *owner != actual)?;
+    let method = match (actual.ends_with("Stream"), method) {
+        (true, "recv") => "read",
+        (true, "send") => "write",
+        (false, "read") => "recv",
+        (false, "write") => "send",
+        _ => method,
+    };
+    Some(format!("{actual}::{method}"))
 }
 
 /// Splits the frames `below` the user's code at the innermost frame of the crate that the user's code calls. Returns that crate's

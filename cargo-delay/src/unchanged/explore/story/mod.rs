@@ -15,7 +15,7 @@ mod open_calls;
 mod outcome;
 mod page;
 mod places;
-mod report;
+pub(super) mod report;
 mod requests;
 pub(super) mod timeline;
 mod violation;

@@ -118,8 +118,8 @@ impl Story<'_> {
         for row in &self.saved_violation() {
             header.push(row, 0);
         }
-        self.push_waits(&mut header);
-        self.push_disk(&mut header);
+        self.push_waits(&mut header, 1);
+self.push_disk(&mut header, false);
         header.push_summary();
         let events = |story: &Self, differences: &[usize]| {
             if self.is_about_faults() {

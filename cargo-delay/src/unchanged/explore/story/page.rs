@@ -40,8 +40,8 @@ pub(crate) struct Page {
     rows: Vec<(Row, usize)>,
     /// The index at which the page says how many rows are left out.
     summary: usize,
-    /// How many rows do not count towards the limit.
-    extra: usize,
+    /// How many rows were left out before they came to the page.
+left_out: usize,
 }
 
 impl Page {
@@ -59,13 +59,12 @@ impl Page {
         self.push(&format!("\n{text}"), 0);
     }
 
-    /// Adds `rows` without taking room from any other row.
-    pub(super) fn push_extra(&mut self, rows: Vec<Row>) {
-        self.extra += rows.len();
-        self.rows.extend(rows.into_iter().map(|row| (row, 0)));
-    }
+    /// Counts so many `rows` as left out.
+pub(super) fn leave_out(&mut self, rows: usize) {
+    self.left_out += rows;
+}
 
-    /// Adds the calls that have led to a row of this `rank`, in a `library` and in the user's `own` code. The row itself
+/// Adds the calls that have led to a row of this `rank`, in a `library` and in the user's `own` code. The row itself
     /// shows the first frame of each. `row` makes the row of a caller.
     pub(super) fn push_callers(
         &mut self,
@@ -87,12 +86,11 @@ impl Page {
 
     /// The rows that fit into this many.
     pub(crate) fn fit(self, most: usize) -> Report {
-        let Self { mut rows, summary, extra } = self;
-        let most = most + extra;
+        let Self { mut rows, summary, left_out } = self;
         let mut ranks: Vec<usize> = rows.iter().map(|(_, rank)| *rank).collect();
         ranks.sort_unstable();
-        let limit = if rows.len() > most { ranks[most - 1].clamp(RANKS_KEPT, NEVER_SHOWN) } else { NEVER_SHOWN };
-        if let left_out @ 1.. = ranks.iter().filter(|rank| **rank >= limit).count() {
+        let limit = if rows.len() + usize::from(left_out > 0) > most { ranks[most - 1].clamp(RANKS_KEPT, NEVER_SHOWN) } else { NEVER_SHOWN };
+        if let left_out @ 1.. = left_out + ranks.iter().filter(|rank| **rank >= limit).count() {
             rows.insert(summary, (Row::Verbatim(format!("({} left out)", count(left_out as u64, "line"))), 0));
         }
         let shown = rows.into_iter().filter(|(_, rank)| *rank < limit).map(|(row, _)| row);

@@ -90,8 +90,8 @@ impl<'a> Story<'a> {
         call.is_timeout || !call.is_timer || is_last && (call.callee != Callee::Runtime || selects() || polls())
     }
 
-    /// Adds the waits, if the failure is a hang.
-    pub(super) fn push_waits(&self, page: &mut Page) {
+    /// Adds the waits, if the failure is a hang. Their ranks are multiples of `rank_step`.
+pub(super) fn push_waits(&self, page: &mut Page, rank_step: usize) {
         let is_race_stuck = self.execution.calls.iter().any(|call| call.status == Status::Pending);
         let (events, first) = match (self.execution.failure(), self.guard()) {
             (Some(Failure::Deadlock | Failure::Endless), _) => (&self.execution.events[..], MAIN),
@@ -123,7 +123,7 @@ impl<'a> Story<'a> {
                 None => groups.push((text, vec![wait])),
             }
         }
-        for (rank, (text, all)) in groups.iter().enumerate() {
+        for (rank, (text, all)) in (0..).step_by(rank_step).zip(&groups) {
             page.push(&format!("  {} in {}", subject(all), text[0]), rank);
             let Wait { call, .. } = all[0];
             page.push_callers(|text| Row::Verbatim(format!("   {text}")), &call.library, &call.own, rank);

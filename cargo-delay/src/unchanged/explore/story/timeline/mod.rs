@@ -1,6 +1,8 @@
 //! Tells what the hosts of an execution have sent and written, and which faults they have met, in virtual time.
 
+mod contrast;
 mod differences;
+mod logs;
 mod payload;
 mod ranks;
 mod rows;
@@ -12,13 +14,17 @@ use super::{
     page::Page,
     places::{Within, first_line},
 };
-use delay_binaries::names::Frame;
+use delay_binaries::{code_map::short_path, names::Frame};
+use delay_driver::execution::Execution;
 use delay_formats::{
     event::{Event, FAULTS, Mark, Verb},
-    numbers::count,
+    
     report,
 };
-use delay_sim::wire::{Act, Activity, Effect, Fate, Injection, Kind, MILLISECOND, Site};
+use delay_sim::wire::{Act, Activity, Code, Effect, Fate, Injection, Kind, MILLISECOND, Site};
+pub(crate) use logs::LogFilter;
+use logs::Header;
+use ranks::Ranking;
 use rows::{Row, is_turning_point};
 use senders::Senders;
 use sentences::Wording;
@@ -31,17 +37,33 @@ use std::{
 /// How much of a message a diagram shows.
 pub(super) const DIAGRAM_COLUMNS: usize = 80;
 
-/// Fewer consecutive rows than this are not left out, because the mark of their gap would take almost as much room.
-const GAP_ROWS_MIN: usize = 3;
-
+/// The columns that a row needs for its time, and between its parts.
+const MARGIN_COLUMNS: usize = 18;
+/// A sentence gets at least this many columns, however long its place is.
+const SENTENCE_COLUMNS_MIN: usize = 60;
 /// The most rows in a trace or a diagram, and the most activities of each row.
 const SAVED_ROWS_MAX: usize = 150;
 const SAVED_PARTS_MAX: usize = 4;
 
-/// The lines of a timeline that shows the ranks below `limit`. Each is one row, or several that are left out.
-fn runs<'r, 'a>(rows: &'r [Row<'a>], limit: usize) -> impl Iterator<Item = &'r [Row<'a>]> {
-    let runs = rows.chunk_by(move |a, b| a.rank >= limit && b.rank >= limit);
-    runs.flat_map(|run| run.chunks(if run.len() < GAP_ROWS_MIN { 1 } else { run.len() }))
+/// Turns a `place` such as `raft-0.7.0/src/log.rs:3` into `raft/log.rs:3`.
+fn without_version(place: &str) -> String {
+    let shorten = |(package, file): (&str, &str)| {
+        let dash = package.match_indices('-').map(|(at, _)| at).find(|at| package[at + 1..].starts_with(|it: char| it.is_ascii_digit()))?;
+        Some(format!("{}/{file}", &package[..dash]))
+    };
+    place.split_once("/src/").and_then(shorten).unwrap_or_else(|| place.to_owned())
+}
+
+/// What a report shows of a timeline.
+pub(super) struct Excerpt<'p> {
+    /// The executions that the timeline is compared with.
+    pub(super) passing: &'p [Execution],
+    /// The most rows and columns.
+    pub(super) rows: usize,
+    pub(super) columns: usize,
+    /// The ranks of the rows on the page are multiples of this.
+    pub(super) rank_step: usize,
+    pub(super) has_set_up: bool,
 }
 
 impl<'a> Story<'a> {
@@ -75,14 +97,28 @@ impl<'a> Story<'a> {
         (!crashes.is_empty()).then(|| super::listed(&crashes))
     }
 
-    /// The rows with their ranks. Only a report has `prints`, so that no trace depends on them.
-    fn rows(&self, prints: bool) -> Vec<Row<'a>> {
-        let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
-        let (mut closed, mut last_deviation, mut last_panic) = (HashSet::new(), None, None);
-        let panic = self.events.last().filter(|it| it.kind == Kind::Panic);
-        let (message, mut last_send) = (panic.map(|it| self.execution.panic_text(it).1).unwrap_or_default(), None);
-        ranks::ranked(self.activities(), &message, |it| match it.act {
-            Act::Panic => {
+    /// The rows with their ranks. A report is compared with some `passing` executions. Without those the rows are for a trace or
+/// a diagram, and have no prints, so that no trace depends on them.
+fn rows(&self, passing: Option<&[Execution]>) -> Vec<Row<'a>> {
+let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
+let (mut closed, mut last_deviation, mut last_panic, mut last_send) = (HashSet::new(), None, None, None);
+let (prints, sums) = (passing.is_some() && self.shows_bytes, passing.is_some() && !self.names.is_verbose);
+let (filter, mut last_log) = (LogFilter::from_environment(), None);
+let has_logs = self.activities().iter().any(|it| it.act == Act::Log);
+let panic = self.events.last().filter(|it| it.kind == Kind::Panic);
+let message = &panic.map(|it| self.execution.panic_text(it).1).unwrap_or_default();
+let ranking = Ranking { execution: self.execution, activities: self.activities(), passing: passing.unwrap_or_default(), message, sums };
+ranking.rows(|it| match it.act {
+// `tracing` may pass an event on to `log`.
+Act::Log => {
+    let is_copy = last_log.replace((it.host, it.time, it.text.clone())) == last_log && !it.bytes.0.ends_with(' ');
+    prints && !is_copy && Header::of(it).is_some_and(|header| filter.shows(&header))
+}
+Act::Observe | Act::Call => prints,
+// The list of the incident has told of latency and the rest of the environment.
+Act::Outage if sums && (it.host, it.peer) == (0, 0) => false,
+Act::Print if has_logs && self.stack_of(it).any(|frame| frame.code == Code::Logging) => false,
+Act::Panic => {
                 last_panic = Some(it.step);
                 true
             }
@@ -112,13 +148,18 @@ impl<'a> Story<'a> {
         })
     }
 
-    /// The user's frames of an `activity`, or those of a dependency if it has none.
-    fn frames(&self, activity: &Activity) -> Vec<Rc<Frame>> {
-        let call = self.calls.at(activity.stack, activity.site, false);
-        if call.own.is_empty() { call.library.clone() } else { call.own.clone() }
-    }
+    /// The calls that have led to an `activity`, innermost first.
+fn stack_of(&self, activity: &Activity) -> impl Iterator<Item = Rc<Frame>> {
+    self.execution.numbered_stack(activity.stack).iter().map(|address| self.names.frame(*address))
+}
 
-    /// The frame that has sent or written each message and record, by its stack and site.
+/// The user's frames of an `activity`. A dependency's own task has none, although its site names the line that has started it.
+fn frames(&self, activity: &Activity) -> Vec<Rc<Frame>> {
+    let own: Vec<_> = self.stack_of(activity).filter(|frame| frame.code == Code::Own).collect();
+    if own.iter().any(|frame| frame.address == activity.site.own) { own } else { Vec::new() }
+}
+
+/// The frame that has sent or written each message and record, by its stack and site.
     fn senders(&self) -> HashMap<(u32, Site), Rc<Frame>> {
         let writes = self.activities().iter().filter(|it| matches!(it.act, Act::Send | Act::Write));
         let writes: HashMap<_, _> = writes.map(|it| ((it.stack, it.site), it)).collect();
@@ -131,7 +172,13 @@ impl<'a> Story<'a> {
 
     /// The user's line, or else the line in a dependency.
     fn activity_place(&self, activity: &Activity, wording: &Wording<'_>) -> Option<String> {
-        let call = self.calls.at(activity.stack, activity.site, false);
+        if let Some(Header { place, .. }) = Header::of(activity) {
+    return Some(short_path(place, &self.names.root)).filter(|place| !place.starts_with(':'));
+}
+if matches!(activity.act, Act::Send | Act::Write | Act::Receive | Act::Sync | Act::Change) && self.frames(activity).is_empty() {
+    return None;
+}
+let call = self.calls.at(activity.stack, activity.site, false);
         let in_library =
             || Within::deepest(&call).filter(|_| activity.act == Act::Panic).map(|it| it.line().to_owned());
         wording.sender(activity).and_then(|it| it.line.clone()).or_else(|| first_line(&call.own)).or_else(in_library)
@@ -147,46 +194,46 @@ impl<'a> Story<'a> {
         }
     }
 
-    /// Adds the faults of the incident and the timeline. `most` limits the lines of the timeline, and `columns` each payload.
-    pub(super) fn push_timeline(&self, page: &mut Page, most: usize, columns: usize) {
-        let rows = self.rows(self.shows_bytes);
-        let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
-        let (mut lines, faults) = (Vec::new(), self.injections());
-        lines.extend(faults.first().into_iter().flat_map(|_| [report::Row::BLANK, report::Row::verbatim("incident:")]));
-        for fault in &faults {
-            let text = fault_name(fault) + &sentences::duration(fault, self.activities(), end);
-            lines.push(report::Row::Turn { now: Some(fault.at * MILLISECOND), text });
-        }
-        lines.extend([report::Row::BLANK, report::Row::verbatim("timeline, in virtual time:")]);
-        let limit = (0..=most).rfind(|limit| runs(&rows, *limit).count() <= most).unwrap_or(0);
-        let shown = runs(&rows, limit).filter(|run| run.len() == 1).flatten();
-        let wording = Wording::new(self.execution, self.senders(), shown, self.shows_bytes.then_some(columns));
-        lines.extend(runs(&rows, limit).map(|run| {
-            let [row] = run else {
-                return report::Row::Aside(format!("({} left out)", count(run.len() as u64, "row")));
-            };
-            let (first, text, place) = (row.parts[0], wording.row(row), self.row_place(row, &wording));
-            let (now, place) = (first.time * MILLISECOND, Some(place).filter(|place| !place.is_empty()));
-            if is_turning_point(first) {
-                return report::Row::Turn {
-                    now: Some(now),
-                    text: text + &place.map(|it| format!(", at {it}")).unwrap_or_default(),
-                };
-            }
-            let (process, action) = (wording.host(first).to_owned(), Verb::Other.with(text));
-            report::Row::Moment(Box::new(Event {
-                step: first.step.into(),
-                now,
-                process,
-                action,
-                place,
-                ..Event::default()
-            }))
-        }));
-        page.push_extra(lines);
+    /// Adds the faults of the incident, and an `excerpt` of the timeline.
+pub(super) fn push_timeline(&self, page: &mut Page, excerpt: &Excerpt<'_>) {
+    let (mut rows, faults) = (self.rows(Some(excerpt.passing)), self.injections());
+    let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
+    if !faults.is_empty() {
+        page.push_paragraph("incident:");
     }
+    for fault in &faults {
+        let text = fault_name(fault) + &sentences::duration(fault, self.activities(), end);
+        page.push_row(report::Row::Turn { now: Some(fault.at * MILLISECOND), text }, 0);
+    }
+    page.push_paragraph("timeline, in virtual time:");
+    let is_shown = |row: &Row<'_>| row.rank <= excerpt.rows || excerpt.has_set_up && row.rank.wrapping_sub(ranks::SET_UP_RANK) <= excerpt.rows;
+    page.leave_out(rows.iter().filter(|row| !is_shown(row)).count());
+    rows.retain(is_shown);
+    let mut wording = Wording::new(self.execution, self.senders(), &rows, self.shows_bytes.then_some(excerpt.columns / 2));
+    wording.shows_binary = self.names.is_verbose;
+    let name_columns = wording.hosts.iter().map(String::len).max().unwrap_or(0);
+    for row in &rows {
+        let (first, mut place) = (row.parts[0], self.row_place(row, &wording));
+if wording.row(row, usize::MAX).len() + place.len() + name_columns + MARGIN_COLUMNS > excerpt.columns {
+    place = without_version(&place);
+}
+        let columns = excerpt.columns.saturating_sub(MARGIN_COLUMNS + name_columns + place.len());
+        let (text, now) = (wording.row(row, columns.max(SENTENCE_COLUMNS_MIN)), first.time * MILLISECOND);
+        let place = Some(place).filter(|place| !place.is_empty());
+        let line = if is_turning_point(first) {
+            report::Row::Turn { now: Some(now), text: text + &place.map(|it| format!(", at {it}")).unwrap_or_default() }
+        } else {
+            let (process, action, is_cause) = (wording.host(first).to_owned(), Verb::Other.with(text), row.surprise == contrast::SURPRISE_MAX && !ranks::is_damaged(row));
+            report::Row::Moment(Box::new(Event { step: first.step.into(), now, process, action, place, is_cause, ..Event::default() }))
+        };
+        page.push_row(line, row.rank % ranks::SET_UP_RANK * excerpt.rank_step);
+    }
+    if let Some(rank) = rows.iter().filter(|row| row.surprise == contrast::SURPRISE_MAX && !ranks::is_damaged(row) && row.rank > 0).map(|row| row.rank).min() {
+        page.push(&format!("(> marks what no passing execution has, of {} compared)", excerpt.passing.len()), rank % ranks::SET_UP_RANK * excerpt.rank_step);
+    }
+}
 
-    /// The faults of the incident that have come before the failure.
+/// The faults of the incident that have come before the failure.
     pub(super) fn injections(&self) -> Vec<Injection> {
         let end = self.activities().last().map_or(0, |it| it.time);
         self.execution.injections().into_iter().filter(|it| it.at <= end).collect()
@@ -194,8 +241,8 @@ impl<'a> Story<'a> {
 
     /// The most telling activities as events, for a diagram or a trace. Without `columns` they hold no bytes.
     pub(super) fn timeline_notes(&self, columns: Option<usize>) -> Vec<Event> {
-        let (all, mut rows) = (self.activities(), self.rows(false));
-        rows.retain(|row| row.rank < SAVED_ROWS_MAX);
+        let (all, mut rows) = (self.activities(), self.rows(None));
+        rows.retain(|row| row.rank % ranks::SET_UP_RANK < SAVED_ROWS_MAX);
         let wording = Wording::new(self.execution, self.senders(), &rows, columns.filter(|_| self.shows_bytes));
         let saved: HashSet<_> = rows.into_iter().flat_map(|row| row.parts.into_iter().take(SAVED_PARTS_MAX)).collect();
         let mut notes = Vec::new();

@@ -1,6 +1,6 @@
 //! Turns the first bytes of a message, a write or a print into one line of text.
 
-use delay_sim::wire::{Act, Activity};
+use delay_sim::wire::Activity;
 
 /// Within binary data, a run of this many printable bytes is taken for text.
 const TEXT_BYTES_MIN: usize = 4;
@@ -16,6 +16,8 @@ pub(super) struct Payload {
     /// The bytes as text, or else in hexadecimal.
     pub(super) text: String,
     pub(super) is_binary: bool,
+/// What a person can read in binary data: a small number, or a text with a few bytes around it.
+pub(super) gist: Option<String>,
     /// The number of all bytes, and whether `text` stands for all of them.
     pub(super) length: usize,
     pub(super) is_whole: bool,
@@ -26,7 +28,7 @@ impl Payload {
     pub(super) fn new(bytes: &[u8], length: usize) -> Self {
         let (text, is_whole) = (as_text(bytes, length), bytes.len() == length);
         let (is_binary, text) = (text.is_none(), text.map_or_else(|| as_binary(bytes), |text| without_filler(&text)));
-        Self { text, is_binary, length, is_whole }
+        Self { text, is_binary, gist: is_binary.then(|| gist(bytes, length)).flatten(), length, is_whole }
     }
 
     /// The bytes of some consecutive writes.
@@ -38,12 +40,29 @@ impl Payload {
             }
             length += part.length;
         }
-        if parts[0].act != Act::Print {
+        if !parts[0].is_statement() {
             return Self::new(&bytes, length);
         }
         let text = without_decoration(&String::from_utf8_lossy(&bytes));
-        Self { text, is_binary: false, length, is_whole: bytes.len() == length }
+        Self { text, is_binary: false, gist: None, length, is_whole: bytes.len() == length } }
+
+/// Whether these are bytes that mean nothing to a reader.
+pub(super) fn is_opaque(&self) -> bool {
+    self.is_binary && self.gist.is_none() && self.length > 0
+}
+}
+
+/// See [`Payload::gist`]. The `bytes` are the first of so many, `length`.
+fn gist(bytes: &[u8], length: usize) -> Option<String> {
+    if matches!(length, 1 | 2 | 4 | 8) {
+        let number = |bytes: &mut dyn Iterator<Item = &u8>| bytes.fold(0, |number, byte| number << 8 | u64::from(*byte));
+        // Of both byte orders, the one that gives a small number is meant.
+        let number = number(&mut bytes.iter()).min(number(&mut bytes.iter().rev()));
+        return (number >> if length < 8 { 8 } else { 16 } == 0).then(|| format!("the number {number}"));
     }
+    let runs = bytes.split(|byte| !byte.is_ascii_graphic() && *byte != b' ').filter(|run| run.len() >= TEXT_BYTES_MIN);
+    let text = runs.map(String::from_utf8_lossy).collect::<Vec<_>>().join("..");
+    (3 * text.len() >= 2 * bytes.len() && !text.is_empty()).then(|| format!("`..{}`", without_filler(&text)))
 }
 
 /// Shortens each long run of one letter.

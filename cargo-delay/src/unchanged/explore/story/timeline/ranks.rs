@@ -1,48 +1,51 @@
-//! Ranks the rows of a timeline by their part in the failure, and folds the rows that repeat.
+//! Ranks the rows of a timeline, so that a short report can show those that say the most.
 //!
-//! The *origins* are the failure, the faults, the first things that each fault has changed, and the rows that mention a rare word of
-//! the failure's message. A row ranks high if few links lead from it to an origin, and if few rows look like it. So heartbeats and
-//! other routine give way first.
+//! The faults and the failure come first. The other rows wait in several [`Queue`]s, which take turns, so that no kind of row can
+//! crowd out the others.
 
 use super::{
+    contrast::{self, SURPRISE_MAX},
     payload::Payload,
-    rows::{Link, Links, Row, is_turning_point, join},
+    rows::{Row, fold, is_turning_point, join},
 };
+use delay_driver::execution::Execution;
 use delay_sim::wire::{Act, Activity, Fate};
 use std::{
     cmp::Reverse,
-    collections::{BinaryHeap, HashMap, HashSet},
+    collections::{HashMap, HashSet},
 };
 
-/// The length of a link between two rows that only follow each other. The link to an answer has the length 1.
-const SEQUENCE_LENGTH: usize = 2;
-
-/// A row that is at most this far from an origin is never folded.
-const UNFOLDED_DISTANCE: usize = 2 * SEQUENCE_LENGTH;
-
-/// No row counts as further away.
-const DISTANCE_MAX: usize = 60 * SEQUENCE_LENGTH;
-
+/// A row with less surprise differs from the passing executions only in its numbers, or is in most of them.
+const SURPRISE_MIN: u32 = 15;
 /// A word of the failure's message is rare if at most this many rows have it.
 const MENTIONS_MAX: usize = 24;
+/// Added to the rank of a row from before `explore_from_here`.
+pub(super) const SET_UP_RANK: usize = 1 << 32;
 
-/// A row from before `explore_from_here` costs this many times as much as a later one.
-const SET_UP_FACTOR: usize = 4;
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Queue {
+    /// The last message to the host that fails.
+    LastInput,
+    /// What the passing executions do not have, or have on another host or in another order.
+    Surprising,
+    /// The rows with a rare word of the failure's message, such as the value that was lost. Contrast cannot tell which value matters.
+    Mentioned,
+    /// What the faults have lost or held back.
+    Damaged,
+    /// Observations, and the calls of clients.
+    OfClients,
+    /// Whatever happens close to the failure or to a fault.
+    Nearby,
+}
 
-/// What the rows of one kind have in common, whichever hosts and numbers they have.
-type Look = (Act, Fate, bool, u32, String);
-
-fn look(row: &Row<'_>, activities: &[Activity]) -> Look {
-    let (message, first) = (row.message(activities), row.parts[0]);
-    let payload = Payload::of(&message);
-    let (sender, mut words) =
-        if payload.is_binary { (message[0].stack, message[0].length.to_string()) } else { (0, payload.text) };
-    words.retain(|it| payload.is_binary || !it.is_ascii_digit());
-    (first.act, first.fate, first.is_held, sender, words + &first.text.0)
+impl Queue {
+    /// Each queue with the distance between its turns.
+    const STRIDES: [(Self, usize); 6] =
+        [(Self::LastInput, 1), (Self::Surprising, 2), (Self::Mentioned, 3), (Self::Damaged, 5), (Self::OfClients, 5), (Self::Nearby, 6)];
 }
 
 /// Whether a fault has changed what the row tells of.
-fn is_damaged(row: &Row<'_>) -> bool {
+pub(super) fn is_damaged(row: &Row<'_>) -> bool {
     row.parts.iter().any(|it| match it.act {
         Act::Send => it.is_held || matches!(it.fate, Fate::Lost | Fate::Unsent),
         Act::Write | Act::Change => it.fate == Fate::Lost,
@@ -50,133 +53,111 @@ fn is_damaged(row: &Row<'_>) -> bool {
     })
 }
 
-/// The indices of the `rows` whose bytes have a rare word of the `message`.
-fn mentions(rows: &[Row<'_>], message: &str) -> Vec<usize> {
+/// For each row, how many rows lie between it and the failure at the end. A row near a fault counts as near too.
+fn distances(rows: &[Row<'_>]) -> Vec<usize> {
+    let faults: Vec<usize> = (0..rows.len()).filter(|at| rows[*at].parts[0].is_disruption()).collect();
+    (0..rows.len()).map(|at| faults.iter().map(|fault| 4 * fault.abs_diff(at)).fold(rows.len() - at, usize::min)).collect()
+}
+
+/// The indices of the `rows` whose text has a rare word of the `message`. Only a word with a digit is likely to be a value.
+fn mentions(rows: &[Row<'_>], message: &str) -> HashSet<usize> {
     let is_separator = |it: char| !it.is_ascii_alphanumeric();
-    let words = message.split(is_separator).filter(|word| word.len() > 1);
-    let mut found: HashMap<_, Vec<usize>> = words.map(|word| (word, Vec::new())).collect();
-    for (at, row) in rows.iter().enumerate() {
+    let words = message.split(is_separator).filter(|word| word.len() > 1 && word.contains(|it: char| it.is_ascii_digit()));
+    let mut found: HashMap<_, HashSet<usize>> = words.map(|word| (word, HashSet::new())).collect();
+    for (at, row) in rows.iter().enumerate().filter(|(_, row)| !row.is_sum) {
         for word in row.parts.iter().flat_map(|part| part.bytes.0.split(is_separator)) {
-            if let Some(rows) = found.get_mut(word).filter(|rows| rows.last() != Some(&at)) {
-                rows.push(at);
-            }
+            found.get_mut(word).into_iter().for_each(|rows| _ = rows.insert(at));
         }
     }
     found.into_values().filter(|rows| rows.len() <= MENTIONS_MAX).flatten().collect()
 }
 
-/// The origins, each with the distance at which it begins.
-fn origins(rows: &[Row<'_>], looks: &[Look], message: &str) -> Vec<(usize, usize)> {
-    let mut origins: Vec<_> =
-        mentions(rows, message).into_iter().chain(rows.len().checked_sub(1)).map(|at| (0, at)).collect();
-    let mut damage = HashSet::new();
-    for (at, row) in rows.iter().enumerate() {
-        let first = row.parts[0];
-        // Latency and the rest of an incident's environment concern no host in particular.
-        let is_environment = (first.act, first.host, first.peer) == (Act::Outage, 0, 0);
-        if is_turning_point(first) {
-            damage.clear();
-            origins.extend((!is_environment && first.act != Act::Explore).then_some((0, at)));
-        } else if matches!(first.act, Act::Write | Act::Change) && first.fate == Fate::Lost {
-            origins.push((0, at));
-        } else if is_damaged(row) && damage.insert((first.host, &looks[at])) {
-            origins.push((SEQUENCE_LENGTH, at));
-        }
-    }
-    origins
+/// What the ranks of a timeline depend on.
+pub(super) struct Ranking<'a, 'p> {
+    pub(super) execution: &'a Execution,
+    /// The timeline of that execution, up to its failure.
+    pub(super) activities: &'a [Activity],
+    pub(super) passing: &'p [Execution],
+    /// The message of the failure.
+    pub(super) message: &'p str,
+    /// Messages and writes that are no text become one row for each link and period.
+    pub(super) sums: bool,
 }
 
-fn distances(links: &Links, origins: Vec<(usize, usize)>) -> Vec<usize> {
-    let mut open: BinaryHeap<_> = origins.into_iter().map(Reverse).collect();
-    let mut distances = vec![DISTANCE_MAX; links.len()];
-    while let Some(Reverse((distance, at))) = open.pop() {
-        if distance < distances[at] {
-            distances[at] = distance;
-            let length = |link| if link == Link::Answer { 1 } else { SEQUENCE_LENGTH };
-            open.extend(links[at].iter().map(|(next, link)| Reverse((distance + length(*link), *next))));
-        }
+impl<'a> Ranking<'a, '_> {
+    fn is_opaque(&self, row: &Row<'a>) -> bool {
+        Payload::of(&row.message(self.activities)).is_opaque()
     }
-    distances
-}
 
-/// Folds each row into an equal one since the last turning point. The rows come with their distances.
-fn fold<'a>(activities: &'a [Activity], rows: impl Iterator<Item = (Row<'a>, usize)>) -> Vec<(Row<'a>, usize)> {
-    let (mut kept, mut known) = (Vec::<(Row<'a>, usize)>::new(), HashMap::<_, usize>::new());
-    for (row, distance) in rows {
-        if is_turning_point(row.parts[0]) {
-            known.clear();
-        }
-        let content = |part: &&'a Activity| {
-            let it = if part.act == Act::Receive { &activities[part.source] } else { *part };
-            // On loopback, only the port tells the receivers apart.
-            let receiver = (it.peer, (it.host == it.peer).then_some(it.port));
-            (
-                part.act,
-                it.host,
-                receiver,
-                it.fate,
-                it.is_held,
-                it.site.own,
-                it.length,
-                &it.bytes.0,
-                &it.text.0,
-                (it.act == Act::Write).then_some(it.source),
-            )
+    /// The rows of the activities that are shown, oldest first.
+    pub(super) fn rows(&self, is_shown: impl FnMut(&Activity) -> bool) -> Vec<Row<'a>> {
+        let mut rows = join(self.activities, is_shown);
+        let surprises = contrast::surprises(&rows, self.execution, self.passing);
+        rows.iter_mut().zip(surprises).for_each(|(row, surprise)| row.surprise = surprise);
+        // The calls of a history or of gRPC say more than their messages do.
+        let has_calls = rows.iter().any(|row| row.parts[0].act == Act::Call);
+        let is_of_client = |row: &Row<'_>| match row.parts[0] {
+            Activity { act: Act::Send, host, peer, .. } => (*host == 0 || *peer == 0) && !has_calls,
+            Activity { act, .. } => matches!(act, Act::Call | Act::Observe),
         };
-        let mut key: Vec<_> = row.parts.iter().map(content).collect();
-        key.sort_unstable();
-        if let Some(first) = known.get(&key).filter(|_| distance > UNFOLDED_DISTANCE) {
-            let (first, nearest) = &mut kept[*first];
-            first.repeats.push(row.parts[0]);
-            *nearest = distance.min(*nearest);
-        } else {
-            known.insert(key, kept.len());
-            kept.push((row, distance));
+        let mut rows = fold(self.activities, rows, |row| self.sums && self.is_opaque(row) && !is_of_client(row));
+        let set_up = rows.iter().rposition(|row| row.parts[0].act == Act::Explore).map_or(0, |at| at + 1);
+        let turns = self.turns(&rows, set_up, is_of_client);
+        let mut order: Vec<usize> = (0..rows.len()).filter(|at| !is_turning_point(rows[*at].parts[0]) || *at < set_up).collect();
+        order.sort_by_key(|at| (turns[*at].is_none(), turns[*at], Reverse(*at)));
+        for (at, rank) in order.into_iter().zip(1..) {
+            rows[at].rank = rank + if turns[at].is_none() { SET_UP_RANK } else { 0 };
         }
+        rows
     }
-    kept
-}
 
-/// The rows of the `activities` that are shown, oldest first, for a failure with this `message`.
-pub(super) fn ranked<'a>(
-    activities: &'a [Activity],
-    message: &str,
-    is_shown: impl FnMut(&Activity) -> bool,
-) -> Vec<Row<'a>> {
-    let (rows, links) = join(activities, is_shown);
-    let looks: Vec<_> = rows.iter().map(|row| look(row, activities)).collect();
-    let distances = distances(&links, origins(&rows, &looks, message));
-    let mut totals = HashMap::<_, usize>::new();
-    for look in &looks {
-        *totals.entry(look).or_default() += 1;
-    }
-    let (mut rows, mut costs): (Vec<_>, Vec<_>) = fold(activities, rows.into_iter().zip(distances)).into_iter().unzip();
-    let set_up = rows.iter().rposition(|row| row.parts[0].act == Act::Explore).unwrap_or(0);
-    let mut order: Vec<_> = (0..rows.len()).collect();
-    order.sort_by_key(|at| (costs[*at], Reverse(*at)));
-    let mut nearer = HashMap::new();
-    for at in &order {
-        let (it, look) = (rows[*at].parts[0], look(&rows[*at], activities));
-        // How many nearer rows look like this one: on its host, and on all hosts.
-        let [here, anywhere] = [Some(it.host), None]
-            .map(|host| *nearer.entry((host, look.clone())).and_modify(|count| *count += 1).or_insert(0));
-        // Prints and the messages of the test's clients say the most, and the housekeeping of connections and files the least.
-        let weight = match it.act {
-            Act::Loss => 1,
-            Act::Print => 2,
-            Act::Send if it.host == 0 || it.peer == 0 => 2,
-            _ if it.length > 0 => 3,
-            _ => 7,
+    /// For each of the `rows`, its earliest turn in any queue. The first so many rows are the `set_up`, and mostly get no turn.
+    fn turns(&self, rows: &[Row<'a>], set_up: usize, is_of_client: impl Fn(&Row<'_>) -> bool) -> Vec<Option<usize>> {
+        let (distances, mentions) = (distances(rows), mentions(rows, self.message));
+        let kinds: Vec<u64> = rows.iter().map(|row| contrast::kind(row, self.execution)).collect();
+        // What the program has written for people says the most, and bytes or the housekeeping of files and connections the least.
+        let weight = |row: &Row<'a>| match row.parts[0] {
+            first if first.is_statement() || is_of_client(row) => 4,
+            first if first.length > 0 && !self.is_opaque(row) => 2,
+            _ => 1,
         };
-        let routine = totals[&look].ilog2() as usize;
-        let cost = weight * (costs[*at] + 3) * (3 * here + anywhere + routine + 6);
-        costs[*at] = if is_turning_point(it) { anywhere } else { cost * if *at < set_up { SET_UP_FACTOR } else { 1 } };
+        let weights: Vec<usize> = rows.iter().map(weight).collect();
+        let failing = self.activities.last().map(|it| it.host);
+        let last_input = rows.iter().rposition(|row| row.parts.iter().any(|it| (it.act, it.fate, Some(it.peer)) == (Act::Send, Fate::Arrived, failing)));
+        let mut turns = vec![None; rows.len()];
+        for (queue, stride) in Queue::STRIDES {
+            // The cost of a row in this queue, if it is a member.
+            let cost = |at: usize| {
+                let (row, nearness) = (&rows[at], 4 * (distances[at] + 4) / weights[at]);
+                let interest = row.surprise as usize * weights[at];
+                match queue {
+                    _ if is_turning_point(row.parts[0]) => None,
+                    Queue::Damaged => (is_damaged(row) && (at >= set_up || row.parts[0].fate == Fate::Lost && row.parts[0].act != Act::Send)).then_some(1),
+                    Queue::Mentioned => mentions.contains(&at).then_some(nearness),
+                    _ if at < set_up => None,
+                    Queue::LastInput => (Some(at) == last_input).then_some(1),
+                    // A sync has a row of its own only on a slow disk.
+Queue::Surprising if row.parts[0].act == Act::Sync => None,
+Queue::Surprising => (interest >= 4 * SURPRISE_MIN as usize).then(|| 100 * SURPRISE_MAX as usize / interest),
+                    Queue::OfClients => is_of_client(row).then_some(nearness),
+                    Queue::Nearby => Some(nearness),
+                }
+            };
+            let mut members: Vec<(usize, usize)> = (0..rows.len()).filter_map(|at| Some((cost(at)?, at))).collect();
+            members.sort_unstable();
+            // Each further row of one kind says less, and a further one on the same host says the least.
+            let mut counts = HashMap::new();
+            let mut earlier = |key| *counts.entry(key).and_modify(|count| *count += 1).or_insert(0);
+            for (cost, at) in members.iter_mut().filter(|_| queue != Queue::OfClients) {
+                *cost *= 1 + earlier((kinds[*at], None)) + 2 * earlier((kinds[*at], Some(rows[*at].parts[0].host)));
+            }
+            members.sort_by_key(|(cost, _)| *cost);
+            for ((_, at), turn) in members.into_iter().zip((stride..).step_by(stride)) {
+                turns[at] = Some(turns[at].map_or(turn, |other: usize| other.min(turn)));
+            }
+        }
+        turns
     }
-    order.sort_by_key(|at| (costs[*at], Reverse(*at)));
-    for (rank, at) in order.into_iter().enumerate() {
-        rows[at].rank = rank;
-    }
-    rows
 }
 
 #[cfg(test)]
@@ -184,47 +165,62 @@ mod tests {
     use super::*;
     use delay_sim::scenario::Text;
 
-    fn act(act: Act, time: u64, host: usize) -> Activity {
-        Activity { act, time, host, peer: host, ..Activity::default() }
+    fn log(host: usize, line: u32) -> Activity {
+        Activity { act: Act::Log, host, text: Text(format!("3 raft a.rs:{line}")), ..Activity::default() }
     }
 
-    /// Adds a message that is read at once.
-    fn send(all: &mut Vec<Activity>, time: u64, [host, peer]: [usize; 2], text: &str) {
-        let (source, bytes) = (all.len(), Text(text.to_owned()));
-        all.push(Activity { peer, bytes, length: text.len(), arrival: time, ..act(Act::Send, time, host) });
-        all.push(Activity { source, ..act(Act::Receive, time, peer) });
+    fn datagram(peer: usize, byte: u8, fate: Fate) -> Activity {
+        let bytes = Text::of_bytes(&[byte, 0, 200, 1, 255]);
+        Activity { act: Act::Send, host: 1, peer, fate, length: 5, bytes, time: byte.into(), ..Activity::default() }
     }
 
-    #[test]
-    fn heartbeats_to_thirty_nodes_are_one_row_except_near_the_failure() {
-        let mut all = Vec::new();
-        for time in 0..100 {
-            (1..=30).for_each(|peer| send(&mut all, time, [0, peer], "beat"));
-        }
-        all.push(act(Act::Panic, 100, 0));
-        let sizes: Vec<_> = ranked(&all, "", |_| true).iter().map(|row| (row.parts.len(), row.repeats.len())).collect();
-        assert_eq!(sizes, [(30, 97), (30, 0), (30, 0), (1, 0)]);
+    fn execution(timeline: Vec<Activity>) -> Execution {
+        Execution { timeline, ..Execution::default() }
+    }
+
+    fn rows_of<'a>(execution: &'a Execution, passing: &[Execution], sums: bool) -> Vec<Row<'a>> {
+        Ranking { execution, activities: &execution.timeline, passing, message: "left: 250", sums }.rows(|_| true)
     }
 
     #[test]
-    fn retries_on_loopback_are_folded_by_their_port() {
-        let retry = |time| Activity { port: [80, 81][time as usize % 2], ..act(Act::Send, time, 0) };
-        let all: Vec<_> = (0..13).map(retry).collect();
-        let folded: Vec<_> =
-            ranked(&all, "", |_| true).iter().map(|row| (row.parts[0].port, row.repeats.len())).collect();
-        assert_eq!(folded, [(80, 4), (81, 4), (80, 0), (81, 0), (80, 0)]);
+    fn a_rare_word_of_the_failure_is_followed() {
+        let write = |value: u32| Activity { act: Act::Observe, bytes: Text(format!("x = {value}")), length: 7, ..Activity::default() };
+        assert!(best(&execution((100..600).map(write).collect()), &[])[..3].contains(&&write(250)));
+    }
+
+    fn best<'a>(failing: &'a Execution, passing: &[Execution]) -> Vec<&'a Activity> {
+        let mut rows = rows_of(failing, passing, true);
+        rows.sort_by_key(|row| row.rank);
+        rows.iter().map(|row| row.parts[0]).collect()
     }
 
     #[test]
-    fn a_fault_and_the_messages_that_lead_to_the_failure_outrank_the_chatter_of_others() {
-        let mut all = vec![act(Act::Crash, 0, 1)];
-        send(&mut all, 1, [1, 2], "stale");
-        send(&mut all, 2, [2, 0], "wrong");
-        (3..500).for_each(|time| send(&mut all, time, [3 + time as usize % 27, 30], &format!("{time:5}")));
-        all.push(act(Act::Panic, 500, 0));
-        let times: Vec<_> =
-            ranked(&all, "", |_| true).iter().filter(|row| row.rank < 4).map(|row| row.parts[0].time).collect();
-        assert_eq!(times, [0, 1, 2, 500]);
-        assert!(ranked(&all, "left: 250", |_| true).iter().any(|row| row.rank < 5 && row.parts[0].time == 250));
+    fn what_only_the_failure_has_comes_first_and_otherwise_its_end() {
+        let routine = || (10..40).map(|line| log(1, line));
+        let passing = [execution(routine().collect())];
+        let failing = execution([log(2, 10), log(1, 99)].into_iter().chain(routine()).collect());
+        assert_eq!(best(&failing, &passing)[..2], [&log(1, 99), &log(2, 10)]);
+        assert_eq!(best(&failing, &[])[0], &log(1, 39));
+    }
+
+    #[test]
+fn heartbeats_to_thirty_nodes_are_one_row_except_near_the_failure() {
+    let beat = |time, peer| Activity { peer, time, bytes: Text("beat".to_owned()), length: 4, ..Activity::default() };
+    let failing = execution((0..100).flat_map(|time| (1..=30).map(move |peer| beat(time, peer))).collect());
+    let rows = rows_of(&failing, &[], true);
+    let sizes: Vec<_> = rows.iter().map(|row| (row.parts.len(), row.repeats.len())).collect();
+    assert_eq!(sizes[..2], [(30, 96), (30, 0)]);
+}
+
+#[test]
+    fn binary_traffic_is_summed_by_fate_and_the_set_up_comes_last() {
+        let mut timeline = vec![log(1, 1), Activity { act: Act::Explore, ..Activity::default() }];
+        timeline.extend((0..20).map(|byte| datagram(2 + usize::from(byte % 2), byte, Fate::Lost)));
+        timeline.extend((20..30).map(|line| log(2, line)));
+        let failing = execution(timeline);
+        let rows = rows_of(&failing, &[], true);
+        assert_eq!((rows.len(), rows[2].repeats.len()), (13, 19));
+        assert!(rows[0].rank > SET_UP_RANK && rows[2].rank <= 2);
+        assert_eq!(rows_of(&failing, &[], false).len(), 32);
     }
 }

@@ -1,4 +1,4 @@
-//! Joins the activities of a timeline into rows, and links each row with its causes and effects.
+//! Joins the activities of a timeline into rows, and folds the rows that repeat.
 
 use delay_sim::wire::{Act, Activity};
 use std::collections::HashMap;
@@ -7,23 +7,18 @@ pub(super) struct Row<'a> {
     /// One activity, or a change and its sync, or the same message to several hosts, or consecutive writes to one connection, or
     /// the pieces of a printed line.
     pub(super) parts: Vec<&'a Activity>,
-    /// The first parts of the later rows that are folded into this one.
-    pub(super) repeats: Vec<&'a Activity>,
-    /// How many rows say more about the failure.
-    pub(super) rank: usize,
+    /// The parts of the later rows that are folded into this one.
+pub(super) repeats: Vec<Vec<&'a Activity>>,
+/// The row stands for all messages or writes of its link and period, whatever their bytes.
+pub(super) is_sum: bool,
+/// How much the row differs from passing executions (`contrast.rs`).
+pub(super) surprise: u32,
+/// How many rows say more about the failure. A turning point has 0.
+pub(super) rank: usize,
 }
 
-/// How two rows are linked.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Link {
-    /// A message and its answer, or a write and its sync. A reader needs both rows to understand either.
-    Answer,
-    /// A message and the next thing that its receiver does, or two rows that follow each other on one host.
-    Sequence,
-}
-
-/// For each row, the indices of its direct causes and effects, each with the kind of that link.
-pub(super) type Links = Vec<Vec<(usize, Link)>>;
+/// The last so many messages of the host that fails are never folded.
+const LAST_MESSAGES: usize = 3;
 
 /// Whether `next` goes on with the message that `first` has begun, as a body does after its length.
 pub(super) fn continues(first: &Activity, next: &Activity) -> bool {
@@ -43,6 +38,7 @@ impl<'a> Row<'a> {
         match first.act {
             Act::Receive => vec![&all[first.source]],
             Act::Send if !continues(first, last) => vec![first],
+Act::Write => vec![first],
             _ => self.parts.clone(),
         }
     }
@@ -72,57 +68,69 @@ pub(super) fn is_turning_point(activity: &Activity) -> bool {
         || matches!(activity.act, Act::Recovery | Act::Start | Act::Panic | Act::Explore | Act::EndFaults)
 }
 
-/// The rows of the `activities` that are shown, oldest first, and their links.
-pub(super) fn join<'a>(
-    activities: &'a [Activity],
-    mut is_shown: impl FnMut(&Activity) -> bool,
-) -> (Vec<Row<'a>>, Links) {
-    let (mut rows, mut links, mut row_of) = (Vec::<Row<'a>>::new(), Links::new(), HashMap::new());
-    // For each host, its last row and the rows that it has read since.
-    let (mut causes, mut last_turn) = (HashMap::<usize, Vec<usize>>::new(), 0);
-    // By host, peer and connection: the row of the last message that the host has read and not answered.
-    let (mut unanswered, mut unsynced) = (HashMap::new(), Vec::<usize>::new());
+/// The rows of the `activities` that are shown, oldest first.
+pub(super) fn join<'a>(activities: &'a [Activity], mut is_shown: impl FnMut(&Activity) -> bool) -> Vec<Row<'a>> {
+    // `open` has the last row of each host, unless the host has read something since.
+    let (mut rows, mut open, mut last_turn) = (Vec::<Row<'a>>::new(), HashMap::<usize, usize>::new(), 0);
     for (index, activity) in activities.iter().enumerate().filter(|(_, it)| is_shown(it)) {
-        let own = causes.entry(activity.host).or_default();
+        let last = open.remove(&activity.host);
+        if is_turning_point(activity) {
+            last_turn = index;
+            open.clear();
+        }
+        // The row of the send says enough, unless a fault has come between or the receiver has been slow.
         if activity.act == Act::Receive {
-            let (sent, row) = (&activities[activity.source], row_of.get(&activity.source).copied());
-            own.extend(row);
-            unanswered.extend(row.map(|row| ((activity.host, activity.peer, sent.connection), row)));
-            // The row of the send says enough, unless a fault has come between or the receiver has been slow.
-            if !sent.is_held && row >= Some(last_turn) && activity.time == sent.arrival {
+            let sent = &activities[activity.source];
+            if !sent.is_held && activity.source >= last_turn && activity.time <= sent.arrival + 1 {
                 continue;
             }
         }
-        let mut earlier = Vec::new();
-        let at = match own[..] {
-            [last] if last >= last_turn && rows[last].parts[0].host == activity.host && rows[last].takes(activity) => {
-                last
-            }
-            _ => {
-                earlier.extend(std::mem::replace(own, vec![rows.len()]));
-                rows.push(Row { parts: Vec::new(), repeats: Vec::new(), rank: 0 });
-                links.push(Vec::new());
-                rows.len() - 1
-            }
-        };
-        if is_turning_point(activity) {
-            last_turn = at;
-            earlier.extend(causes.insert(activity.peer, vec![at]).into_iter().flatten());
-        }
+        let at = last.filter(|last| rows[*last].takes(activity)).unwrap_or_else(|| {
+            rows.push(Row { parts: Vec::new(), repeats: Vec::new(), is_sum: false, surprise: 0, rank: 0 });
+            rows.len() - 1
+        });
         rows[at].parts.push(activity);
-        row_of.insert(index, at);
-        let answered = match activity.act {
-            Act::Send => Vec::from_iter(unanswered.remove(&(activity.host, activity.peer, activity.connection))),
-            Act::Sync => unsynced.extract_if(.., |write| is_sync_of(activity, rows[*write].parts[0])).collect(),
-            _ => Vec::new(),
+        open.insert(activity.host, at);
+    }
+    rows
+}
+
+/// Folds each of the `rows` into an equal one since the last turning point. Rows that `is_summed` are equal whatever their bytes
+/// and their receivers are.
+pub(super) fn fold<'a>(activities: &'a [Activity], rows: Vec<Row<'a>>, is_summed: impl Fn(&Row<'a>) -> bool) -> Vec<Row<'a>> {
+    // The copies of a message can have different fates.
+let split = |row: Row<'a>| match is_summed(&row) {
+    true if row.parts[0].act == Act::Send && !continues(row.parts[0], row.parts[row.parts.len() - 1]) => {
+        row.parts.iter().map(|part| Row { parts: vec![part], repeats: Vec::new(), is_sum: true, ..row }).collect()
+    }
+    is_sum => vec![Row { is_sum, ..row }],
+};
+let (rows, failing): (Vec<Row<'a>>, _) = (rows.into_iter().flat_map(split).collect(), activities.last().map(|it| it.host));
+let is_message = |it: &Activity| matches!(it.act, Act::Send | Act::Receive) && [Some(it.host), Some(it.peer)].contains(&failing);
+let last: Vec<usize> = (0..rows.len()).rev().filter(|at| is_message(rows[*at].parts[0])).take(LAST_MESSAGES).collect();
+let (mut kept, mut known) = (Vec::<Row<'a>>::new(), HashMap::<_, usize>::new());
+for (index, row) in rows.into_iter().enumerate() {
+if is_turning_point(row.parts[0]) {
+    known.clear();
+}
+let content = |part: &&'a Activity| {
+            let it = if part.act == Act::Receive { &activities[part.source] } else { *part };
+            // On loopback, only the port tells the receivers apart.
+            let receiver = (it.peer, (it.host == it.peer).then_some(it.port));
+            let details = (it.length, &it.bytes.0, (it.act == Act::Write).then_some(it.source));
+            let (receiver, details) = if row.is_sum { ((part.act == Act::Receive).then_some(receiver), None) } else { (Some(receiver), Some(details)) };
+            (part.act, it.host, it.fate, it.is_held, it.site.own, &it.text.0, receiver, details)
         };
-        unsynced.extend((activity.act == Act::Write).then_some(at));
-        let all =
-            earlier.into_iter().map(|it| (it, Link::Sequence)).chain(answered.into_iter().map(|it| (it, Link::Answer)));
-        for (other, link) in all.filter(|(other, _)| *other != at) {
-            links[other].push((at, link));
-            links[at].push((other, link));
+        let mut key: Vec<_> = row.parts.iter().map(content).collect();
+        key.sort_unstable();
+        key.dedup_by(|_, _| row.is_sum);
+        if let Some(first) = known.get(&key).filter(|_| !last.contains(&index) && row.parts[0].act != Act::Call).map(|first| &mut kept[*first]) {
+            first.surprise = first.surprise.max(row.surprise);
+            first.repeats.push(row.parts);
+        } else {
+            known.insert(key, kept.len());
+            kept.push(row);
         }
     }
-    (rows, links)
+    kept
 }

@@ -1,0 +1,39 @@
+//! Not part of this crate: in the copies of `log` and `tracing-core`, this sends log events to the simulator.
+
+use core::fmt;
+
+unsafe extern "C" {
+    fn delay_sim_log_level() -> usize;
+}
+
+/// The most detailed level that this execution records, from 1 for errors to 5 for traces. Searches get 0.
+#[inline]
+pub(crate) fn level() -> usize {
+    // SAFETY: the call has no arguments.
+    unsafe { delay_sim_log_level() }
+}
+
+/// The beginning of an event's text. Both libraries also work without an allocator.
+pub(crate) struct Line([u8; 1024], usize);
+
+impl Line {
+    pub(crate) fn new(level: usize, target: &str, file: Option<&str>, line: Option<u32>) -> Self {
+        let mut text = Line([0; 1024], 0);
+        let _ = fmt::write(&mut text, format_args!("{} {} {}:{}\n", level, target, file.unwrap_or(""), line.unwrap_or(0)));
+        text
+    }
+
+    pub(crate) fn send(&self) {
+        super::tell("log", core::str::from_utf8(&self.0[..self.1]).unwrap_or(""));
+    }
+}
+
+impl fmt::Write for Line {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        for character in text.chars() {
+            let room = self.0.get_mut(self.1..self.1 + character.len_utf8()).ok_or(fmt::Error)?;
+            self.1 += character.encode_utf8(room).len();
+        }
+        Ok(())
+    }
+}
