@@ -37,7 +37,8 @@ pub struct Contrast {
 fn with_one_less(schedule: &Schedule) -> Vec<Schedule> {
     let (faults, deviations) = (schedule.injections(), &schedule.deviations);
     let without_fault = |at| schedule.with_injections(&[&faults[..at], &faults[at + 1..]].concat());
-    let without_deviation = |at| Schedule { deviations: [&deviations[..at], &deviations[at + 1..]].concat(), ..schedule.clone() };
+    let without_deviation =
+        |at| Schedule { deviations: [&deviations[..at], &deviations[at + 1..]].concat(), ..schedule.clone() };
     (0..faults.len()).map(without_fault).chain((0..deviations.len()).map(without_deviation)).collect()
 }
 
@@ -52,20 +53,24 @@ impl Driver {
         self.runner.renew_deadline();
         let (expected, mut narrated) = (self.expected_panics(), Limits { is_narrated: true, log_level, ..quick });
         let is_same = |it: &Execution| {
-            it.ends_like(execution, &expected) && it.injections().len() == execution.injections().len() && it.taken.len() == execution.taken.len()
+            it.ends_like(execution, &expected)
+                && it.injections().len() == execution.injections().len()
+                && it.taken.len() == execution.taken.len()
         };
         if execution.totals.steps <= STEPS_MAX {
             contrast.logged = Some(self.execute(schedule, narrated)?).filter(is_same);
         }
         if execution.failure().is_none() {
-return Ok(contrast);
-}
-if contrast.logged.is_none() {
+            return Ok(contrast);
+        }
+        if contrast.logged.is_none() {
             narrated.log_level = 0;
         }
         let mut candidates = with_one_less(schedule);
         let closest = candidates.len();
-        if schedule.settings.incident.is_some() && let Some(incidents) = Incidents::measure(self, &schedule.settings)? {
+        if schedule.settings.incident.is_some()
+            && let Some(incidents) = Incidents::measure(self, &schedule.settings)?
+        {
             let budget = Budget { seed: schedule.seed, ..self.budget };
             candidates.extend((1..=OTHER_INCIDENTS).map(|nth| incidents.sample(&budget, nth)));
         }
@@ -83,7 +88,9 @@ if contrast.logged.is_none() {
             steps = steps.saturating_add(other.totals.steps);
             if other.passes() && steps <= STEPS_MAX {
                 let Execution { timeline, stacks, outcome, .. } = self.execute(&other.resolved(candidate), narrated)?;
-                contrast.passing.extend(Some(Execution { outcome, stacks, timeline, ..Execution::default() }).filter(Execution::passes));
+                contrast.passing.extend(
+                    Some(Execution { outcome, stacks, timeline, ..Execution::default() }).filter(Execution::passes),
+                );
             }
         }
         Ok(contrast)

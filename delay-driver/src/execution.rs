@@ -289,8 +289,8 @@ impl Execution {
     pub fn returned_error(&self) -> Option<String> {
         let is_reason = |line: &&str| line.starts_with("Error: ") || line.starts_with("note: test did not");
         // A line before a panic comes from a child process.
-let output = String::from_utf8_lossy(&self.output);
-output.rsplit(" panicked at ").next()?.lines().rfind(is_reason).map(str::to_owned)
+        let output = String::from_utf8_lossy(&self.output);
+        output.rsplit(" panicked at ").next()?.lines().rfind(is_reason).map(str::to_owned)
     }
 
     /// The code address of the panic that nobody has awaited, if that panic is the failure.

@@ -40,6 +40,17 @@ enum Followed {
     Stale(String),
 }
 
+/// What the check of one pin has shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Review {
+    Current,
+    OutOfDate,
+    /// The pin's bug is there, and the test does not expect that. The steps of the pin may have changed too.
+    Failing {
+        has_changed: bool,
+    },
+}
+
 /// The tests that were built.
 struct Pinner<'a> {
     arguments: &'a PinArgs,
@@ -129,22 +140,31 @@ impl Pinner<'_> {
     }
 
     fn review_all(&self) -> Result<Code, Error> {
-        let (mut current, mut others, mut code) = (0, 0, Code::Ok);
+        let (mut reviews, mut code) = (Vec::new(), Code::Ok);
         for path in &self.workspace.accepted_pins() {
             match self.review(path) {
-                Ok(Some(true)) => current += 1,
-                Ok(Some(false)) => others += 1,
-                Ok(None) => {}
+                Ok(review) => reviews.extend(review),
                 Err(error @ (Error::Interrupted | Error::Output(_))) => return Err(error),
                 Err(error) => code = super::complain(&error),
             }
         }
-        say("Summary", GOOD, &format!("{} checked, {others} found out of date", count(current + others, "pin")))?;
-        Ok(if code == Code::Ok && self.arguments.check && others > 0 { Code::TestFailed } else { code })
+        let outdated = reviews.iter().filter(|it| **it == Review::OutOfDate).count();
+        let failing = match reviews.iter().filter(|it| matches!(it, Review::Failing { .. })).count() {
+            0 => String::new(),
+            pins => format!("{pins} whose bug is back, "),
+        };
+        let rest = if failing.is_empty() || outdated > 0 {
+            format!("{failing}{outdated} found out of date")
+        } else {
+            failing.trim_end_matches(", ").to_owned()
+        };
+        say("Summary", GOOD, &format!("{} checked, {rest}", count(reviews.len() as u64, "pin")))?;
+        let has_changes = outdated > 0 || reviews.contains(&Review::Failing { has_changed: true });
+        Ok(if code == Code::Ok && self.arguments.check && has_changes { Code::TestFailed } else { code })
     }
 
-    /// Returns whether the pin was up to date, or `None` if its test was not built.
-    fn review(&self, path: &Path) -> Result<Option<bool>, Error> {
+    /// Returns `None` if the test of the pin was not built.
+    fn review(&self, path: &Path) -> Result<Option<Review>, Error> {
         let is_beside = |test: &&Test| path.starts_with(pin::directory(test.binary.directory.as_std_path()));
         if !self.tests.iter().any(|test| is_beside(&test)) {
             return Ok(None);
@@ -153,22 +173,28 @@ impl Pinner<'_> {
         let is_named = |test: &Test| test.record.krate == header.krate && test.record.path == header.test;
         if !self.tests.iter().filter(is_beside).any(is_named) {
             let advice = unused_pins::advice(self.workspace, &self.arguments.cargo, &self.tests, path);
-            return advice.map(|advice| say("Unused", WARNING, &advice).map(|()| false)).transpose();
+            return advice.map(|advice| say("Unused", WARNING, &advice).map(|()| Review::OutOfDate)).transpose();
         }
         let (test, then) = (the_test(&self.tests, &header)?, pin::load(path)?);
         let source = &test.record.file;
         // The pin of a fixed bug keeps its failing events: they lead back to the bug best.
         let expects_failure = test.record.config.contains("expect=fail");
         let is_fixed = |now: &Trace| then.verdict == Verdict::Fail && now.verdict == Verdict::Pass && !expects_failure;
+        let is_failing = |now: &Trace| now.verdict == Verdict::Fail && !expects_failure;
+        let is_same = |now: &Trace| pin::snapshot(now, source) == pin::snapshot(&then, source);
         let change = |now: &Trace| change(&then, now, expects_failure);
         match self.follow(test, path)? {
-            Followed::To(now) if is_fixed(&now) => return Ok(Some(true)),
-            Followed::To(now) if pin::snapshot(&now, source) == pin::snapshot(&then, source) => {
-                if now.verdict == Verdict::Fail && !expects_failure {
-                    say("Failing", WARNING, &format!("{}: it fails again, as recorded", shown(path)))?;
-                }
-                return Ok(Some(true));
+            Followed::To(now) if is_fixed(&now) => return Ok(Some(Review::Current)),
+            Followed::To(now) if is_failing(&now) && (is_same(&now) || !self.arguments.update) => {
+                let steps = if is_same(&now) { "as recorded" } else { "with other steps" };
+                say(
+                    "Failing",
+                    WARNING,
+                    &format!("{}: its bug is back, or was never fixed: it fails again, {steps}", shown(path)),
+                )?;
+                return Ok(Some(Review::Failing { has_changed: !is_same(&now) }));
             }
+            Followed::To(now) if is_same(&now) => return Ok(Some(Review::Current)),
             Followed::To(now) if self.arguments.update => {
                 pin::save(path, &pin::snapshot(&now, source))?;
                 say("Updated", GOOD, &format!("{}: {}", shown(path), change(&now)))?;
@@ -178,11 +204,11 @@ impl Pinner<'_> {
             }
             Followed::Dormant(why) => {
                 say("Dormant", WARNING, &format!("{}: {why} (kept, in case a fix is the cause)", shown(path)))?;
-                return Ok(Some(true));
+                return Ok(Some(Review::Current));
             }
             Followed::Stale(why) => self.stale(path, &why)?,
         }
-        Ok(Some(false))
+        Ok(Some(Review::OutOfDate))
     }
 
     fn stale(&self, path: &Path, why: &str) -> Result<(), Error> {

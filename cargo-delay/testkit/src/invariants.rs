@@ -106,8 +106,10 @@ pub fn observe<T: fmt::Debug + Send + 'static>(name: impl Into<Name>, value: T) 
         return;
     }
     let name = name.into();
-    if call("wants values", "") { call("observe", &format!("{name} = {value:?}")); }
-let Specification { observed, invariants } = &mut *specification();
+    if call("wants values", "") {
+        call("observe", &format!("{name} = {value:?}"));
+    }
+    let Specification { observed, invariants } = &mut *specification();
     observed.0.insert(name.clone(), Box::new(value));
     let guard = ExitOnPanic;
     for (invariant, holds) in invariants {

@@ -55,7 +55,7 @@ impl<S: Sequential> History<S> {
     pub fn invoke(&self, client: impl fmt::Display, op: S::Op) -> PendingCall<S> {
         let client = client.to_string();
         narrate(format_args!("calls {op:?} as client {client}"));
-self.check(|checker| checker.invoke(&client, &op));
+        self.check(|checker| checker.invoke(&client, &op));
         PendingCall { history: self.clone(), client, has_returned: false }
     }
 
@@ -88,7 +88,7 @@ impl<S: Sequential> PendingCall<S> {
     #[expect(clippy::needless_pass_by_value, reason = "the model's `ret` has the same parameter")]
     pub fn ret(mut self, result: S::Ret) {
         self.has_returned = true;
-narrate(format_args!("gets {result:?} as client {}", self.client));
+        narrate(format_args!("gets {result:?} as client {}", self.client));
         self.history.check(|checker| checker.ret(&self.client, &result, || ()));
     }
 

@@ -18,6 +18,8 @@ use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 /// Most deviations that are listed.
 const DEVIATIONS_MAX: usize = 6;
+/// How much of its receipt the row of a late input shows.
+const RECEIPT_COLUMNS_MAX: usize = 48;
 /// Most tasks whose waits are listed.
 const WAITS_MAX: usize = 3;
 /// The tasks of so many of the most important events count as involved in the failure.
@@ -74,7 +76,11 @@ impl<'s> Digest<'s> {
                 let how_long = if lasts.is_zero() { String::new() } else { format!(" for {lasts:?}") };
                 let until = taken.as_ref().map_or("the end".to_owned(), |at| {
                     let event = &self.story.events[*at];
-                    format!("step {}, where it {}", event.step, event.action.first_line())
+                    let text = event.action.first_line();
+                    // The list of events has the whole of a long message.
+                    let cut =
+                        text.char_indices().nth(RECEIPT_COLUMNS_MAX).map(|(end, _)| format!("{}..", &text[..end]));
+                    format!("step {}, where it {}", event.step, cut.unwrap_or(text))
                 });
                 ("late input", format!("{process} leaves an input waiting{how_long}, until {until}"))
             }

@@ -45,10 +45,25 @@ pub(super) fn blocked(live: &Live<'_>, events: Option<&[Event]>) -> Vec<Blocked>
     all.filter(|(task, _)| is_blocked(**task) && !has_failed(**task)).map(describe).collect()
 }
 
-/// What is worth telling of the `events` of `live` that follow a dead end at `step`.
-pub(super) fn consequences(live: &Live<'_>, events: &[Event], step: u64, goal: Goal) -> Vec<Event> {
+/// What is worth telling of the `events` of `live` that follow a dead end at `step`. `is_unusual` says which events of the failing
+/// task a passing execution lacks.
+pub(super) fn consequences(
+    live: &Live<'_>,
+    events: &[Event],
+    step: u64,
+    goal: Goal,
+    is_unusual: impl Fn(&Event) -> bool,
+) -> Vec<Event> {
     let first = events.partition_point(|event| event.step <= step);
     let mut shown: BTreeSet<usize> = results_of_faults(events, first).take(CONSEQUENCES_MAX).collect();
+    // A message that is under way may complete the damage.
+    let mut seen: BTreeSet<_> = events[..first].iter().map(|it| (&it.process, &it.action)).collect();
+    let is_news = |at: &usize| {
+        events[*at].action.verb.is_receipt()
+            && is_unusual(&events[*at])
+            && seen.insert((&events[*at].process, &events[*at].action))
+    };
+    shown.extend((first..events.len()).find(is_news));
     // The way back closes before the damage is done if nothing can prevent it any more. It then shows in what the monitor hears next.
     if let Some(announced) = next_news(live, events, first, goal) {
         let effects = causes::hops_to(events, announced).map(|hop| hop.effect).take_while(|at| *at >= first);

@@ -61,6 +61,11 @@ pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
     ends.into_iter().flat_map(|end| hops_to(events, end)).collect()
 }
 
+/// The task whose step has failed, or has closed the last way back.
+pub(super) fn failing_task<'e>(events: &'e [Event], violation: &Violation) -> Option<&'e str> {
+    hops(events, violation).first().map(|hop| events[hop.from].process.as_str())
+}
+
 /// The announcement at which a monitor fails, or the last observation before an invariant fails. The task goes on to the end of its step.
 pub(super) fn rejected(events: &[Event], violation: &Violation) -> Option<usize> {
     match violation {

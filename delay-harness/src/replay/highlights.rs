@@ -18,8 +18,6 @@ const LAST_EVENTS: usize = 12;
 const REPETITIONS_MAX: usize = 3;
 /// How many of the messages that partitions and crashes have lost are shown.
 const LOSSES_MAX: usize = 4;
-/// For how many kinds of message the failing task's last receipt is shown.
-const INPUTS_MAX: usize = 6;
 /// How many equal events of one task are shown before any event that is less important.
 const COPIES_MAX: usize = 2;
 
@@ -30,14 +28,15 @@ impl Story {
         let (effects, causes) = self.distinct_hops();
         let to_conflicts = self.hops_to_conflicts().flat_map(Hop::events).filter(|at| !self.conflicts.contains(at));
         let (mut effects, mut announcements) = (effects.into_iter(), to_conflicts.chain(self.last_announcements()));
-        let (mut losses, mut inputs) = (self.losses().into_iter(), self.last_inputs().into_iter());
-        // The chain of causes, the announcements, the lost messages and the inputs must not crowd each other out.
+        let (mut losses, mut unusual) = (self.losses().into_iter(), self.unusual.iter().copied());
+        // The chain of causes, the announcements, the lost messages and the unusual events must not crowd each other out.
         let by_turns = std::iter::from_fn(|| {
-            let next = [effects.next(), announcements.next(), losses.next(), inputs.next(), effects.next()];
+            let next =
+                [unusual.next(), effects.next(), unusual.next(), announcements.next(), losses.next(), effects.next()];
             Some(next.into_iter().flatten().collect::<Vec<_>>()).filter(|next| !next.is_empty())
         });
         let mut seen = BTreeSet::new();
-        let mut highlights: Vec<_> = (events.len().checked_sub(1).into_iter())
+        let mut highlights: Vec<_> = (events.iter().rposition(|it| it.action.verb != Verb::ReadsClock).into_iter())
             .chain(self.violation.as_ref().and_then(|violation| causes::rejected(events, violation)))
             .chain(self.conflicts.iter().copied())
             .chain(self.decisive())
@@ -61,19 +60,6 @@ impl Story {
         seen.clear();
         highlights.retain(|at| seen.insert(*at));
         highlights
-    }
-
-    /// The last message of each kind that the failing task has received, the latest first. These messages have shaped its state.
-    fn last_inputs(&self) -> Vec<usize> {
-        let events = &self.events;
-        let hops = self.violation.as_ref().map(|violation| causes::hops(events, violation)).unwrap_or_default();
-        let Some(end) = hops.first().map(|hop| hop.from) else { return Vec::new() };
-        let mut kinds = BTreeSet::new();
-        let is_last = |at: &usize| {
-            let Event { process, action, .. } = &events[*at];
-            *process == events[end].process && action.verb.is_receipt() && kinds.insert(action.without_numbers())
-        };
-        (0..=end).rev().filter(is_last).take(INPUTS_MAX).collect()
     }
 
     /// For each crash that loses writes to a store, the last of those writes.

@@ -116,6 +116,17 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
         (self.live, self.live.events_of_all_steps())
     }
 
+    /// The first events of the default schedule, unless that fails too. This run does not count against those of the neighbours.
+    pub(super) fn usual_events(&mut self) -> Vec<Event> {
+        self.live.cut_after(self.glance);
+        let ran = run(self.live, self.explorer, &[], None, self.meter);
+        if matches!(ran, Ran::Through(Status::Finished | Status::Truncated)) {
+            self.live.events_of_all_steps()
+        } else {
+            Vec::new()
+        }
+    }
+
     /// How the execution ends without one deviation, and without the later ones that are impossible then.
     pub(super) fn without(&mut self, deviations: &[Deviation], index: usize) -> Option<Ending> {
         let mut rest = deviations.to_vec();

@@ -4,6 +4,7 @@ use super::{
     afterwards::{self, Blocked},
     causes::{self, Hop},
     conflicts,
+    contrast::Usual,
     deviations::{self, Kind},
     interventions,
     neighbours::{Ending, Neighbour, Neighbours},
@@ -45,6 +46,8 @@ pub struct Story {
     pub chain: BTreeSet<usize>,
     /// The indices of the earlier announcements with which the failure of a monitor or an invariant conflicts, the latest first.
     pub conflicts: Vec<usize>,
+    /// The indices of the messages and announcements that the default schedule does not have, the most important first.
+    pub unusual: Vec<usize>,
     /// An execution that differs by one decision and does not fail.
     pub nearest: Option<Neighbour>,
     /// The first step in which time passes while a task could move.
@@ -144,9 +147,14 @@ impl Story {
         self.waits = afterwards::blocked(live, Some(&self.events));
         live.watch(None);
         let mut neighbours = Neighbours::new(live, explorer, meter, violation);
+        let usual = Usual::of(&neighbours.usual_events());
+        let failing = causes::failing_task(&self.events, violation);
+        self.unusual = usual.news(&self.events, failing);
         if let Violation::DeadEnd { at, .. } = violation {
             let (live, events) = neighbours.continuation(&end);
-            self.consequences = afterwards::consequences(live, &events, end.steps.into(), at.goal);
+            self.consequences = afterwards::consequences(live, &events, end.steps.into(), at.goal, |it| {
+                Some(&*it.process) == failing && usual.lacks(it)
+            });
             self.round = afterwards::round(&events, end.steps.into());
             self.waits = afterwards::blocked(live, None);
         }

@@ -54,7 +54,7 @@ impl<'a> Transfer<'a> {
     pub(super) fn begin(sim: &'a mut Sim, fd: i32, flags: i32) -> Self {
         let site = sim.before_socket_use();
         crate::turns::nodes::uses_socket(sim);
-note_socket_type(sim, fd);
+        note_socket_type(sim, fd);
         Descriptor { sim, fd }.inherit();
         Self { sim, fd, flags, site }
     }

@@ -3,9 +3,10 @@
 use crate::{
     devices::{race::obstacles, sqlite::Sqlite},
     machine::frames,
+    real::output,
     scenario::{Obstacle, Text},
     turns::Sim,
-    real::output, wire::{Act, Activity, Site, Fact, LibraryHook, Rule, Switch},
+    wire::{Act, Activity, Fact, LibraryHook, Rule, Switch},
 };
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -17,10 +18,15 @@ extern "C" fn delay_sim_log_level() -> usize {
 
 /// Adds what the running process says to the timeline, if the execution records that.
 pub(super) fn add_statement<'s>(sim: &'s mut Sim, act: Act, text: &str) -> Option<&'s mut Activity> {
-    let (host, is_recorded) = (sim.scheduler.me().host, sim.scheduler.limits.log_level > 0);
-    let activity = sim.scheduler.timeline().filter(|_| is_recorded)?.add_bytes(act, (host, host), text.as_bytes());
-    let own = frames::own_calls().last().copied().unwrap_or(0);
-    (activity.site, activity.stack) = (Site { callee: 0, caller: own, own }, 0);
+    if sim.scheduler.limits.log_level == 0 {
+        return None;
+    }
+    // The stack of the last step is restored, because the next events belong to that step.
+    let (host, origin) = (sim.scheduler.me().host, sim.scheduler.me().origin);
+    sim.scheduler.set_stack(frames::stack());
+    let stack = std::mem::replace(&mut sim.scheduler.me().origin, origin).stack;
+    let activity = sim.scheduler.timeline()?.add_bytes(act, (host, host), text.as_bytes());
+    (activity.site, activity.stack) = (frames::site(), stack);
     Some(activity)
 }
 
@@ -50,11 +56,11 @@ pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool
         }
         LibraryHook::HandsOver => sim.devices.handlers.hands_over(sim.scheduler, text),
         LibraryHook::Log => {
-    let (header, message) = text.split_once('\n').unwrap_or_default();
-    add_statement(sim, Act::Log, message).into_iter().for_each(|it| it.text = Text(header.to_owned()));
-}
-LibraryHook::CallsMethod => _ = add_statement(sim, Act::Call, &format!("calls {text}")),
-LibraryHook::WantsStatements => return Sqlite::is_logged(sim.scheduler),
+            let (header, message) = text.split_once('\n').unwrap_or_default();
+            add_statement(sim, Act::Log, message).into_iter().for_each(|it| it.text = Text(header.to_owned()));
+        }
+        LibraryHook::CallsMethod => _ = add_statement(sim, Act::Call, &format!("calls {text}")),
+        LibraryHook::WantsStatements => return Sqlite::is_logged(sim.scheduler),
         LibraryHook::Statement => sim.devices.sqlite.executes(sim.scheduler, first, frames::site().own, rest),
     }
     true

@@ -40,7 +40,7 @@ pub(crate) fn resolve(executable: &Executable, replacement: fn(&str) -> Option<u
 pub(super) fn room_for_thread_locals(padding: &[u8]) -> usize {
     struct Search<'a> {
         padding: &'a [u8],
-        /// The highest end of the thread-locals of any other library.
+        /// The highest address at which the thread-locals of a library end, apart from those of the test binary and the padding.
         end: usize,
     }
 

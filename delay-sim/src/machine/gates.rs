@@ -10,7 +10,7 @@
 //! # Why a coroutine is a sound thread
 //! Rust and glibc tell threads apart by their thread pointers, and each coroutine has its own. Its donor gives that pointer up
 //! for good: it sleeps on a spare stack with all signals blocked, and touches no memory (`context::sleep_for_good`). So each
-//! stack and each set of thread-locals has one user. A coroutine never leaves glibc's code for the end of a thread, so glibc
+//! stack and each set of thread-locals has one user. A coroutine stops for good before glibc has ended its thread, so glibc
 //! neither frees that memory nor ends the one kernel thread (`turns/threads.rs`).
 //!
 //! # Conditions

@@ -103,7 +103,7 @@ impl Sim {
             frames::skip_walks();
         }
         output::LOG_LEVEL.store(limits.log_level, Ordering::Relaxed);
-let state = Box::new(State {
+        let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
             memory: Memory::new(&scheduler, memory::thread_key(gate), frames::place),
             files: Files::new(&schedule.settings),

@@ -97,10 +97,10 @@ record! {
 }
 
 impl Activity {
-/// Whether the program has written it for people to read.
-pub fn is_statement(&self) -> bool {
-matches!(self.act, Act::Print | Act::Log | Act::Observe | Act::Call)
-}
+    /// Whether the program has written it for people to read.
+    pub fn is_statement(&self) -> bool {
+        matches!(self.act, Act::Print | Act::Log | Act::Observe | Act::Call)
+    }
 
     /// Whether it is a fault, or another departure from the usual schedule.
     pub fn is_disruption(&self) -> bool {

@@ -169,8 +169,16 @@ const LIBRARIES: &[Library] = &[
         oldest: (0, 4),
         module: &[EVENTS[0], EVENTS[1], "} pub(crate) mod log {", include_str!("library_hooks/log.rs"), "}"],
         hooks: &[
-            ("lib.rs", At::Body("pub fn max_level()"), "if __delay::events::level() > 0 { return __delay::log::max_level(); }"),
-            ("lib.rs", At::Body("pub fn logger()"), "if __delay::events::level() > 0 { return &__delay::log::Recorder; }"),
+            (
+                "lib.rs",
+                At::Body("pub fn max_level()"),
+                "if __delay::events::level() > 0 { return __delay::log::max_level(); }",
+            ),
+            (
+                "lib.rs",
+                At::Body("pub fn logger()"),
+                "if __delay::events::level() > 0 { return &__delay::log::Recorder; }",
+            ),
         ],
         loss: NO_EVENTS,
     },
@@ -179,7 +187,11 @@ const LIBRARIES: &[Library] = &[
         oldest: (0, 1),
         module: &[EVENTS[0], EVENTS[1], "} pub(crate) mod tracing {", include_str!("library_hooks/tracing.rs"), "}"],
         hooks: &[
-            ("metadata.rs", At::Body("pub fn current() -> Self"), "if crate::__delay::events::level() > 0 { return Self::TRACE; }"),
+            (
+                "metadata.rs",
+                At::Body("pub fn current() -> Self"),
+                "if crate::__delay::events::level() > 0 { return Self::TRACE; }",
+            ),
             (
                 "callsite.rs",
                 At::Body("pub fn interest(&'static self)"),
@@ -194,7 +206,11 @@ const LIBRARIES: &[Library] = &[
         name: "tonic",
         oldest: (0, 5),
         module: &[],
-        hooks: &[("client/grpc.rs", At::Body("pub async fn streaming<"), r#"crate::__delay::tell("calls method", path.path());"#)],
+        hooks: &[(
+            "client/grpc.rs",
+            At::Body("pub async fn streaming<"),
+            r#"crate::__delay::tell("calls method", path.path());"#,
+        )],
         loss: "reports do not name gRPC calls",
     },
 ];

@@ -5,10 +5,11 @@ use super::{
     pasted_test::test_to_paste,
     server::print_output,
     session::{Ended, Session},
-    story::{report::Size, timeline::LogFilter, Story, why::Why},
+    story::{Story, report::Size, timeline::LogFilter, why::Why},
 };
 use crate::unchanged::settings_file;
-use delay_driver::{contrast::Contrast,
+use delay_driver::{
+    contrast::Contrast,
     driver::{Divergence, Runner as _},
     execution::Execution,
     minimise::{Finding, Unconfirmed, confirm},
@@ -70,8 +71,8 @@ impl Session {
             let suffix = if earlier == 0 { String::new() } else { format!(".{}", earlier + 1) };
             self.report(found, &self.name(found)?.iter().collect(), &suffix)?;
             // After a race of requests, a failed assertion may print a whole response, and a timeline has the prints that matter.
-// A replay shows all output.
-if !found.execution.races_requests() && found.execution.timeline.is_empty() {
+            // A replay shows all output.
+            if !found.execution.races_requests() && found.execution.timeline.is_empty() {
                 print_output(&found.execution, self.job, ..)?;
             }
             self.reported.origins.push(found.origin.clone());
@@ -182,16 +183,16 @@ if !found.execution.races_requests() && found.execution.timeline.is_empty() {
     }
 
     /// Runs the executions that the report of a cluster compares.
-pub(super) fn run_contrast(&mut self, found: &Finding) -> io::Result<Contrast> {
-    self.without_accepted(|it| it.driver.contrast(found, LogFilter::from_environment().level()))
-}
+    pub(super) fn run_contrast(&mut self, found: &Finding) -> io::Result<Contrast> {
+        self.without_accepted(|it| it.driver.contrast(found, LogFilter::from_environment().level()))
+    }
 
-/// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner. The report's entry for the
+    /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner. The report's entry for the
     /// settings file accepts the `names`, which include those of other risks that lead to the same failure.
     fn report(&mut self, found: &Finding, names: &BTreeSet<&String>, suffix: &str) -> io::Result<()> {
         let neighbour = self.without_accepted(|it| it.driver.passing_neighbour(found))?;
         let contrast = self.run_contrast(found)?;
-let story = self.story(&found.execution)?;
+        let story = self.story(&found.execution)?;
         let passing = self.contrast(&story, &found.schedule, neighbour.as_ref())?;
         let path = self.save(&found.schedule, &story, passing.as_ref(), suffix)?;
         let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, &found.execution));
@@ -208,8 +209,14 @@ let story = self.story(&found.execution)?;
                 .iter()
                 .map(|version| format!("note: this ran on a newer tokio than the locked {version}")),
         );
-        parts.extend(self.driver.outside.real_children.iter().map(|why| format!("note: child processes ran for real, because {why}")));
-if self.driver.outside.has_unconfirmed_wait(&found.execution) {
+        parts.extend(
+            self.driver
+                .outside
+                .real_children
+                .iter()
+                .map(|why| format!("note: child processes ran for real, because {why}")),
+        );
+        if self.driver.outside.has_unconfirmed_wait(&found.execution) {
             parts.push(
                 "note: a wait in this schedule was too long to be repeated in real time, and was cut short".to_owned(),
             );
@@ -217,15 +224,20 @@ if self.driver.outside.has_unconfirmed_wait(&found.execution) {
         parts.extend((!advice.is_empty()).then(|| advice.join("\n")));
         let keep = if found.is_pinned { String::new() } else { format!("\nkeep it with:   {pin}") };
         parts.push(format!("replay it with: {replay}{keep}"));
-        let mut page = story.report(&found.schedule, passing.as_ref().map(|(_, why)| why), &story.compared(&contrast, &self.driver.expected_panics()), Size::Screen);
+        let mut page = story.report(
+            &found.schedule,
+            passing.as_ref().map(|(_, why)| why),
+            &story.compared(&contrast, &self.driver.expected_panics()),
+            Size::Screen,
+        );
         for part in &parts {
             page.push_paragraph(part);
         }
         let (title, trace_path) = (self.unique_title(story.title()), Some(path.display().to_string()));
         let mut report = page.fit(story.report_rows(Size::Screen));
-if title != story.title() {
-report.rows[0] = Row::verbatim(&title);
-}
+        if title != story.title() {
+            report.rows[0] = Row::verbatim(&title);
+        }
         if let Some(key) = pair_key(found) {
             self.emitter.send(Event::Cause { title: title.clone(), key });
         // One crash point can leave many states of the disk.

@@ -12,8 +12,8 @@ pub(super) struct NeedsRealChildren(pub(super) String);
 
 impl NeedsRealChildren {
     /// Fails for the reason `why` if the `execution` has started a simulated program. A test with nodes is exempt, because its faults
-/// could not reach real children.
-pub(super) fn check(execution: &Execution, why: &str) -> io::Result<()> {
+    /// could not reach real children.
+    pub(super) fn check(execution: &Execution, why: &str) -> io::Result<()> {
         let applies = execution.has(Fact::HasPrograms) && !execution.has(Fact::HasNodes);
         if applies { Err(io::Error::other(Self(why.to_owned()))) } else { Ok(()) }
     }

@@ -4,7 +4,7 @@ use super::{
     saved_incident::{BEFORE_LABEL, incident_of, letters},
     server::print_output,
     session::{Ended, Session},
-    story::{report::Size, NEEDS_VARIABLES, Story, why::Why},
+    story::{NEEDS_VARIABLES, Story, report::Size, why::Why},
 };
 use delay_driver::{
     execution::{Execution, Outcome},
@@ -22,7 +22,6 @@ use std::{
     path::{Path, PathBuf},
     rc::Rc,
 };
-
 
 const DIVERGED: &str = "the program no longer has the steps that were delayed";
 
@@ -111,8 +110,9 @@ impl Session {
         execution: &Rc<Execution>,
     ) -> io::Result<Replayed> {
         let finding = execution.failure().map(|_| Finding::new(schedule.clone(), Rc::clone(execution), ""));
-        let neighbour = finding.as_ref().map(|found| self.without_accepted(|it| it.driver.passing_neighbour(found))).transpose()?;
-let contrast = self.run_contrast(&Finding::new(schedule.clone(), Rc::clone(execution), ""))?;
+        let neighbour =
+            finding.as_ref().map(|found| self.without_accepted(|it| it.driver.passing_neighbour(found))).transpose()?;
+        let contrast = self.run_contrast(&Finding::new(schedule.clone(), Rc::clone(execution), ""))?;
         let story = &self.titled_story(execution, then.violation.first())?;
         let (now, passing) =
             (self.trace(schedule, story), self.contrast(story, schedule, neighbour.iter().flatten().next())?);
@@ -137,8 +137,8 @@ let contrast = self.run_contrast(&Finding::new(schedule.clone(), Rc::clone(execu
         }
         let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
         let compared = story.compared(&contrast, &self.driver.expected_panics());
-let page = story.report(schedule, passing.as_ref().map(|(_, why)| why), &compared, Size::Replay);
-let report = page.fit(story.report_rows(Size::Replay));
+        let page = story.report(schedule, passing.as_ref().map(|(_, why)| why), &compared, Size::Replay);
+        let report = page.fit(story.report_rows(Size::Replay));
         Ok(Replayed { outcome, recorded, seen, report })
     }
 

@@ -31,7 +31,12 @@ fn a_pin_is_a_bug_report_then_a_regression_test() {
     let edited = RING.replace("// one more step here", "delay::task::yield_now().await;");
     project.write("src/lib.rs", &edited);
     project.delay(&BLIND).ends_with(100).says(&["FAIL", "two leaders", "replay TARGET/delay/pinned/pinned__elects@"]);
-    project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed", "it fails again, with other steps"]);
+    project.delay(&["pin", "--check"]).ends_with(100).says(&[
+        "Failing",
+        "its bug is back",
+        "with other steps",
+        "1 pin checked, 1 whose bug is back\n",
+    ]);
     project.delay(&["pin", "--prune"]).ends_with(0);
     assert_eq!(text(), original);
     project.delay(&["pin", "--update"]).ends_with(0).says(&["Updated"]);

@@ -2,13 +2,20 @@
 
 use crate::support::{
     guide::{first_block, quoted_output},
+    project::Project,
     unchanged::{explore_in, package_depending},
 };
+use std::fs;
 
 #[test]
 fn nodes_exit_panic_and_restart_as_processes_do() {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
-    let project = package_depending("node-processes", &source, "", "\nfutures-timer = '3'");
+    let project = package_depending(
+        "node-processes",
+        &source,
+        "",
+        "\nfutures-timer = '3'\nlog = '0.4'\ntracing = { version = '0.1', default-features = false }",
+    );
     project.write("src/bin/server.rs", include_str!("../../unchanged/node_processes/main.rs"));
     project.write("tests/all.rs", include_str!("../../unchanged/node_processes/tests.rs"));
     let (_, chapter) = include_str!("../../../../docs/guide/crashes.md").split_once("## Start real binaries").unwrap();
@@ -32,5 +39,20 @@ fn nodes_exit_panic_and_restart_as_processes_do() {
         "most of them in busy/task",
         "too-long.trace",
     ]);
+    let report =
+        explore_in(&project, "--test all --samples 40 with_logs").ends_with(100).does_not_say("a detail").says(&[
+            "INFO starting port=7001",
+            "WARN the state is gone token=\"SEKRET\"",
+            "INFO asking peers for SEKRET",
+            "observes starts = 2",
+            "(> marks what no passing execution has",
+        ]);
+    assert!(report.stderr.lines().count() <= 60, "{}", report.stderr);
+    let trace = Project::trace("node-processes", "all__with_logs");
+    assert!(!fs::read_to_string(&trace).unwrap().contains("SEKRET"));
+    let mut replay = project.command(&["replay", trace.to_str().unwrap(), "--test", "all"]);
+    replay.env("RUST_LOG", "all=debug");
+    project.outcome(replay).says(&["DEBUG a detail"]);
+
     explore_in(&project, "--test guide --samples 100").ends_with(100).says(&quoted_output(chapter));
 }

@@ -218,3 +218,22 @@ async fn beside_a_ticker() {
     };
     timeout(60 * SECOND, recover).await.expect("the server recovers");
 }
+
+/// No subscriber or logger is installed. The second start logs two events that no passing execution has.
+#[tokio::test]
+async fn with_logs() {
+    static STARTS: AtomicU32 = AtomicU32::new(0);
+    Node::share_loopback();
+    Node::start("a", || {
+        tracing::info!(port = 7001, "starting");
+        if STARTS.fetch_add(1, SeqCst) > 0 {
+            tracing::warn!(token = "SEKRET", "the state is gone");
+            log::info!("asking peers for {}", "SEKRET");
+            tracing::debug!("a detail");
+            tokio::delay::observe("starts", 2);
+        }
+        serve(7001)
+    });
+    crash_once(7001).await;
+    assert_eq!(STARTS.load(SeqCst), 1);
+}

@@ -391,7 +391,7 @@ impl<'b> Run<'_, 'b> {
         }
         let how = report.summary();
         self.save_notes(&failure.trace, &failure.story);
-        let text = self.tell(failure, resolved, &how, path, pins);
+        let text = self.tell(failure, resolved, &how, path, pins).report;
         // A pin that fails in this way has shown its schedule already.
         if expect == Expect::Fail || !pins.lead_to(&failure.violation) {
             self.say(&format!("{}: {text}", self.name.path));
@@ -442,8 +442,8 @@ impl<'b> Run<'_, 'b> {
         let _ = story.notes().save(&self.trace_file().with_file_name(""), trace);
     }
 
-    /// Tells cargo-delay of a failure, saved in the file `path`; returns the report.
-    fn tell(&self, failure: &Failure, resolved: &Resolved, how: &str, path: Option<&Path>, pins: &Pins) -> String {
+    /// Tells cargo-delay of a failure, saved in the file `path`, and returns the finding.
+    fn tell(&self, failure: &Failure, resolved: &Resolved, how: &str, path: Option<&Path>, pins: &Pins) -> Finding {
         let mut finding = self.finding(failure, how, path, pins);
         if resolved.config.expect == Expect::Pass {
             let pin = pins.that_missed(&failure.violation).map(|pin| {
@@ -457,8 +457,13 @@ impl<'b> Run<'_, 'b> {
             let at = path.and(rows.iter().rposition(|row| *row == Row::BLANK)).unwrap_or(rows.len());
             rows.splice(at..at, reason.into_iter().flat_map(|reason| [Row::BLANK, reason]));
         }
-        self.emitter.send(Event::Finding(finding.clone()));
-        finding.report.to_string()
+        // The command keeps the last finding with each title, so a bug that a pin has reported too is shown once.
+        let pinned = pins.report_of(&failure.violation);
+        finding.title = pinned.map_or(finding.title, |it| it.finding.title.clone());
+        self.emitter.send(Event::Finding(
+            pinned.filter(|it| it.is_simpler_than(failure)).map_or(&finding, |it| &it.finding).clone(),
+        ));
+        finding
     }
 
     /// The report of a failure, with the commands that replay and pin the trace in the file `path`.

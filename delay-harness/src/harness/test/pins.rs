@@ -17,7 +17,7 @@ use crate::{
 use delay_core::live::panics;
 use delay_formats::{
     panics::text_of,
-    protocol::{ErrorKind, Event, Pin as PinEvent, PinState, Verdict as VerdictEvent},
+    protocol::{ErrorKind, Event, Finding, Pin as PinEvent, PinState, Verdict as VerdictEvent},
     trace::{Line, Trace, Verdict, incident::Symptom, pin, text},
     verdict::Violation,
 };
@@ -31,12 +31,32 @@ pub(super) struct Pins {
     pub(super) accepted: usize,
     /// The failures that they lead to.
     violations: Vec<Violation>,
+    /// The findings that they have reported.
+    reported: Vec<Reported>,
     /// Each pin that was tried.
     tried: Vec<TriedPin>,
     /// The first thing that is wrong with them.
     pub(super) problem: Option<(VerdictEvent, String)>,
     /// A failure near a pin that is not the pinned one, and is beyond `max_delays`.
     pub(super) risk: Option<Failure>,
+}
+
+/// A failure that a pin has reported.
+pub(super) struct Reported {
+    violation: Violation,
+    complexity: (u64, u64),
+    pub(super) finding: Finding,
+}
+
+impl Reported {
+    /// Whether the schedule of the pin is at least as simple as that of another `failure`.
+    pub(super) fn is_simpler_than(&self, failure: &Failure) -> bool {
+        self.complexity <= complexity(failure)
+    }
+}
+
+fn complexity(failure: &Failure) -> (u64, u64) {
+    (failure.story.deviation_count, failure.trace.steps)
 }
 
 /// A pin, and what its own replay and search have shown.
@@ -75,6 +95,11 @@ impl Pins {
         self.that_recorded(violation).filter(|_| !self.lead_to(violation))
     }
 
+    /// What a pin has reported of the same bug.
+    pub(super) fn report_of(&self, violation: &Violation) -> Option<&Reported> {
+        self.reported.iter().find(|it| it.violation.is_like(violation))
+    }
+
     pub(super) fn lead_to(&self, violation: &Violation) -> bool {
         self.violations.iter().any(|pinned| pinned.is_like(violation))
     }
@@ -100,8 +125,14 @@ impl Run<'_, '_> {
     /// Replays the accepted pins, newest first.
     pub(super) fn replay_pins(&self, resolved: &Resolved, accepted: &Accepted<'_>) -> Pins {
         let found = pin::pins(&self.manifest_dir, &self.name);
-        let mut pins =
-            Pins { accepted: found.pins.len(), violations: Vec::new(), tried: Vec::new(), problem: None, risk: None };
+        let mut pins = Pins {
+            accepted: found.pins.len(),
+            violations: Vec::new(),
+            reported: Vec::new(),
+            tried: Vec::new(),
+            problem: None,
+            risk: None,
+        };
         for error in found.errors {
             self.complain(&mut pins, error.to_string());
         }
@@ -253,7 +284,9 @@ impl Run<'_, '_> {
         file: Option<&Path>,
     ) {
         self.save_notes(&failure.trace, &failure.story);
-        let report = self.tell(failure, resolved, how, file, pins);
+        let finding = self.tell(failure, resolved, how, file, pins);
+        let report = finding.report.to_string();
+        pins.reported.push(Reported { violation: failure.violation.clone(), complexity: complexity(failure), finding });
         pins.problem
             .get_or_insert((VerdictEvent::Failed, format!("{}: {what}: {}", self.name.path, failure.violation)));
         self.say(&format!("{what}: {report}"));

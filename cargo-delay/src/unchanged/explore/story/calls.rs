@@ -5,7 +5,7 @@ use delay_binaries::{
     names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Fact, Code, Event, Kind, Site, mix};
+use delay_sim::wire::{Code, Event, Fact, Kind, Site, mix};
 use std::{
     cell::RefCell,
     collections::{HashMap, HashSet},
@@ -86,8 +86,8 @@ pub(super) struct Calls<'a> {
     /// For each function of a dependency, its lines that are in any stack.
     lines: HashMap<String, HashSet<Option<String>>>,
     /// By the number of a stack that uses a socket: std's type for that socket.
-socket_types: HashMap<u32, &'a str>,
-known: RefCell<HashMap<(u32, Site), Rc<Call>>>,
+    socket_types: HashMap<u32, &'a str>,
+    known: RefCell<HashMap<(u32, Site), Rc<Call>>>,
 }
 
 impl<'a> Calls<'a> {
@@ -98,8 +98,8 @@ impl<'a> Calls<'a> {
             lines.entry(frame.symbol.clone()).or_default().insert(frame.line.clone());
         }
         let typed = execution.items(Fact::SocketTypes).filter_map(|it| it.split_once(' '));
-let socket_types = typed.filter_map(|(stack, name)| Some((stack.parse().ok()?, name))).collect();
-Self { names, execution, lines, socket_types, known: RefCell::default() }
+        let socket_types = typed.filter_map(|(stack, name)| Some((stack.parse().ok()?, name))).collect();
+        Self { names, execution, lines, socket_types, known: RefCell::default() }
     }
 
     /// An event that is no operation may have the stack of another call. Its call is then read from its site alone.
@@ -116,10 +116,12 @@ Self { names, execution, lines, socket_types, known: RefCell::default() }
             of_site.dedup();
             let is_own_stack = fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
             let mut call = Call::of(&self.names, if is_own_stack { stack } else { &of_site });
-            if let Some(name) = self.socket_types.get(&number).filter(|_| is_own_stack).and_then(|it| on_socket(it, &call.name)) {
-call.name = name;
-}
-let has_one_line = |frame: &Frame| self.lines.get(&frame.symbol).is_some_and(|lines| lines.len() == 1);
+            if let Some(name) =
+                self.socket_types.get(&number).filter(|_| is_own_stack).and_then(|it| on_socket(it, &call.name))
+            {
+                call.name = name;
+            }
+            let has_one_line = |frame: &Frame| self.lines.get(&frame.symbol).is_some_and(|lines| lines.len() == 1);
             call.is_in_wrapper = matches!(&call.library[..], [inner, _, ..] if has_one_line(inner));
             Rc::new(call)
         };

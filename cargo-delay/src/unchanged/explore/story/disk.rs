@@ -14,7 +14,7 @@ const ROW_RANKS: usize = 3;
 
 impl Story<'_> {
     /// A report that `is_brief` lists the changes that are kept only beside a loss.
-pub(super) fn push_disk(&self, page: &mut Page, is_brief: bool) {
+    pub(super) fn push_disk(&self, page: &mut Page, is_brief: bool) {
         let events = self.execution.events.iter();
         let events: Vec<&Event> =
             events.filter(|it| matches!(it.kind, Kind::Lost | Kind::Kept | Kind::Disk | Kind::Intact)).collect();
@@ -31,7 +31,7 @@ pub(super) fn push_disk(&self, page: &mut Page, is_brief: bool) {
             let (mut counts, mut stacks) = (HashMap::new(), HashSet::new());
             let kept = state.iter().filter(|event| event.kind == Kind::Kept).count();
             let is_intact = is_brief && state.iter().any(|event| event.kind == Kind::Intact);
-for event in state.iter().filter(|event| !is_intact || event.kind != Kind::Kept) {
+            for event in state.iter().filter(|event| !is_intact || event.kind != Kind::Kept) {
                 let count = counts.entry(event.kind).and_modify(|count| *count += 1).or_insert(0);
                 // The first loss and the last change that is kept say the most.
                 let (fate, nth) = match event.kind {

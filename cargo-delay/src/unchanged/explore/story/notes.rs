@@ -119,7 +119,7 @@ impl Story<'_> {
             header.push(row, 0);
         }
         self.push_waits(&mut header, 1);
-self.push_disk(&mut header, false);
+        self.push_disk(&mut header, false);
         header.push_summary();
         let events = |story: &Self, differences: &[usize]| {
             if self.is_about_faults() {

@@ -41,7 +41,7 @@ pub(crate) struct Page {
     /// The index at which the page says how many rows are left out.
     summary: usize,
     /// How many rows were left out before they came to the page.
-left_out: usize,
+    left_out: usize,
 }
 
 impl Page {
@@ -60,11 +60,11 @@ impl Page {
     }
 
     /// Counts so many `rows` as left out.
-pub(super) fn leave_out(&mut self, rows: usize) {
-    self.left_out += rows;
-}
+    pub(super) fn leave_out(&mut self, rows: usize) {
+        self.left_out += rows;
+    }
 
-/// Adds the calls that have led to a row of this `rank`, in a `library` and in the user's `own` code. The row itself
+    /// Adds the calls that have led to a row of this `rank`, in a `library` and in the user's `own` code. The row itself
     /// shows the first frame of each. `row` makes the row of a caller.
     pub(super) fn push_callers(
         &mut self,
@@ -89,7 +89,11 @@ pub(super) fn leave_out(&mut self, rows: usize) {
         let Self { mut rows, summary, left_out } = self;
         let mut ranks: Vec<usize> = rows.iter().map(|(_, rank)| *rank).collect();
         ranks.sort_unstable();
-        let limit = if rows.len() + usize::from(left_out > 0) > most { ranks[most - 1].clamp(RANKS_KEPT, NEVER_SHOWN) } else { NEVER_SHOWN };
+        let limit = if rows.len() + usize::from(left_out > 0) > most {
+            ranks[most - 1].clamp(RANKS_KEPT, NEVER_SHOWN)
+        } else {
+            NEVER_SHOWN
+        };
         if let left_out @ 1.. = left_out + ranks.iter().filter(|rank| **rank >= limit).count() {
             rows.insert(summary, (Row::Verbatim(format!("({} left out)", count(left_out as u64, "line"))), 0));
         }

@@ -1,10 +1,11 @@
 //! Chooses the rows of the report of a story.
 
-use super::{page::Part, timeline::Excerpt,
+use super::{
     Story,
-    page::{NEVER_SHOWN, Page},
+    page::{NEVER_SHOWN, Page, Part},
     places::{Within, first_line},
     requests::is_request,
+    timeline::Excerpt,
     why::Why,
 };
 use delay_driver::contrast::Contrast;
@@ -35,7 +36,9 @@ fn wrapped(line: &str) -> Vec<String> {
         rows.truncate(WRAPPED_ROWS_MAX);
         rows[WRAPPED_ROWS_MAX - 1] += " ..";
     }
-    let row = |(at, row): (usize, &String)| console::truncate_str(&format!("{}{row}", if at > 0 { "    " } else { "" }), COLUMNS, "..").into_owned();
+    let row = |(at, row): (usize, &String)| {
+        console::truncate_str(&format!("{}{row}", if at > 0 { "    " } else { "" }), COLUMNS, "..").into_owned()
+    };
     rows.iter().enumerate().map(row).collect()
 }
 
@@ -54,12 +57,15 @@ pub(crate) struct Compared<'c> {
 
 impl Story<'_> {
     /// Prepares a `contrast` for this story's report. `usual` are the panics that a passing execution has too.
-pub(crate) fn compared<'c>(&self, contrast: &'c Contrast, usual: &[u32]) -> Compared<'c> {
-    let story = |execution| Story { shows_bytes: self.shows_bytes, ..Story::of(Rc::clone(&self.names), execution, usual, self.may_hold_secrets) };
-    Compared { logged: contrast.logged.as_ref().map(story), contrast }
-}
+    pub(crate) fn compared<'c>(&self, contrast: &'c Contrast, usual: &[u32]) -> Compared<'c> {
+        let story = |execution| Story {
+            shows_bytes: self.shows_bytes,
+            ..Story::of(Rc::clone(&self.names), execution, usual, self.may_hold_secrets)
+        };
+        Compared { logged: contrast.logged.as_ref().map(story), contrast }
+    }
 
-/// The most rows of this story's report. With the result and the heading, a screen has 50 lines, or 60 for a cluster.
+    /// The most rows of this story's report. With the result and the heading, a screen has 50 lines, or 60 for a cluster.
     pub(crate) fn report_rows(&self, size: Size) -> usize {
         match size {
             Size::Replay => 500,
@@ -88,9 +94,17 @@ pub(crate) fn compared<'c>(&self, contrast: &'c Contrast, usual: &[u32]) -> Comp
         // The steps of the tasks explain nothing if the faults are all that the failure needs.
         if !(is_brief && self.is_about_faults()) {
             let (steps, taken) = (count(self.execution.totals.steps.into(), "step"), &self.execution.taken);
-            let order = if self.injections().is_empty() && taken.iter().all(|it| it.effect == Effect::Delay) { " of" } else { ", in the order of" };
+            let order = if self.injections().is_empty() && taken.iter().all(|it| it.effect == Effect::Delay) {
+                " of"
+            } else {
+                ", in the order of"
+            };
             let Schedule { settings, seed, .. } = schedule;
-            page.push_paragraph(&format!("schedule: {steps} and {}{order} explorer \"{}\" (seed {seed})", self.departures(), settings.explorer));
+            page.push_paragraph(&format!(
+                "schedule: {steps} and {}{order} explorer \"{}\" (seed {seed})",
+                self.departures(),
+                settings.explorer
+            ));
             let most = if is_about_hosts { rows / SCHEDULE_DIVISOR } else { usize::MAX };
             self.push_schedule(&mut page, why.map_or(&[], |why| &why.failing), most);
         }
@@ -104,7 +118,7 @@ pub(crate) fn compared<'c>(&self, contrast: &'c Contrast, usual: &[u32]) -> Comp
         page
     }
 
-fn push_schedule(&self, page: &mut Page, differences: &[usize], most: usize) {
+    fn push_schedule(&self, page: &mut Page, differences: &[usize], most: usize) {
         let rows: Vec<_> = self
             .ranked(differences)
             .into_iter()

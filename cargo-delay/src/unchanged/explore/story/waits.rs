@@ -91,7 +91,7 @@ impl<'a> Story<'a> {
     }
 
     /// Adds the waits, if the failure is a hang. Their ranks are multiples of `rank_step`.
-pub(super) fn push_waits(&self, page: &mut Page, rank_step: usize) {
+    pub(super) fn push_waits(&self, page: &mut Page, rank_step: usize) {
         let is_race_stuck = self.execution.calls.iter().any(|call| call.status == Status::Pending);
         let (events, first) = match (self.execution.failure(), self.guard()) {
             (Some(Failure::Deadlock | Failure::Endless), _) => (&self.execution.events[..], MAIN),

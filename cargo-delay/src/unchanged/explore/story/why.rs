@@ -135,22 +135,42 @@ impl<'a> Story<'a> {
     }
 
     /// The `why:` of a cluster whose failure needs several faults. `without` says how the `schedule` ends without each of them.
-pub(super) fn conditions(&self, schedule: &Schedule, without: &[Without]) -> Option<Vec<Row>> {
-    let of_fault = |fault: &Injection| format!("the {} at {} ms", fault_name(fault).split_once(' ').unwrap_or_default().1, fault.at);
-    let deviations = self.lines.iter().filter(|line| line.event.kind == Kind::Deviation && !schedule.deviations.is_empty());
-    let of_deviation = |line: &Line<'_>| format!("{} {}{}", line.task, line.text, self.place(line).map(|it| format!(", at {it}")).unwrap_or_default());
-    let names: Vec<String> = schedule.injections().iter().map(of_fault).chain(deviations.map(of_deviation)).collect();
-    let needed: Vec<_> = names.iter().zip(without).filter(|(_, without)| **without != Without::FailsAlike).collect();
-    if needed.len() < 2 || names.len() != without.len() || !self.is_about_hosts() {
-        return None;
+    pub(super) fn conditions(&self, schedule: &Schedule, without: &[Without]) -> Option<Vec<Row>> {
+        let of_fault = |fault: &Injection| {
+            format!("the {} at {} ms", fault_name(fault).split_once(' ').unwrap_or_default().1, fault.at)
+        };
+        let deviations =
+            self.lines.iter().filter(|line| line.event.kind == Kind::Deviation && !schedule.deviations.is_empty());
+        let of_deviation = |line: &Line<'_>| {
+            format!(
+                "{} {}{}",
+                line.task,
+                line.text,
+                self.place(line).map(|it| format!(", at {it}")).unwrap_or_default()
+            )
+        };
+        let names: Vec<String> =
+            schedule.injections().iter().map(of_fault).chain(deviations.map(of_deviation)).collect();
+        let needed: Vec<_> =
+            names.iter().zip(without).filter(|(_, without)| **without != Without::FailsAlike).collect();
+        if needed.len() < 2 || names.len() != without.len() || !self.is_about_hosts() {
+            return None;
+        }
+        let row = |(name, without): (&String, &Without)| {
+            Row::verbatim(format!(
+                "  {name}{}",
+                if *without == Without::Passes { "" } else { " (without this, it does not pass either)" }
+            ))
+        };
+        Some(
+            [Row::verbatim("why: the failure needs all of these, and the test passes without any one:")]
+                .into_iter()
+                .chain(needed.into_iter().map(row))
+                .collect(),
+        )
     }
-    let row = |(name, without): (&String, &Without)| {
-        Row::verbatim(format!("  {name}{}", if *without == Without::Passes { "" } else { " (without this, it does not pass either)" }))
-    };
-    Some([Row::verbatim("why: the failure needs all of these, and the test passes without any one:")].into_iter().chain(needed.into_iter().map(row)).collect())
-}
 
-/// The last step before `explore_from_here`, or 0.
+    /// The last step before `explore_from_here`, or 0.
     fn set_up(&self) -> u32 {
         self.execution.value(Fact::SkipsSetUp).unwrap_or(0)
     }

@@ -56,7 +56,8 @@ pub(super) fn surprises(rows: &[Row<'_>], failing: &Execution, passing: &[Execut
     let known = |it: &Execution| traits(&join(&it.timeline, |_| true), it).into_iter().flatten().collect();
     let known: Vec<HashSet<u64>> = passing.iter().map(known).collect();
     let mean = |traits: Traits| {
-        let surprise = |known: &HashSet<u64>| traits.iter().position(|it| !known.contains(it)).map_or(0, |at| SURPRISES[at]);
+        let surprise =
+            |known: &HashSet<u64>| traits.iter().position(|it| !known.contains(it)).map_or(0, |at| SURPRISES[at]);
         known.iter().map(surprise).sum::<u32>() / known.len().max(1) as u32
     };
     traits(rows, failing).into_iter().map(mean).collect()

@@ -36,10 +36,13 @@ impl LogFilter {
     }
 
     fn parse(text: &str) -> Self {
-        let level = |name: &str| (0..).zip(LEVELS).find(|(_, it)| it.eq_ignore_ascii_case(name)).map(|(number, _)| number);
+        let level =
+            |name: &str| (0..).zip(LEVELS).find(|(_, it)| it.eq_ignore_ascii_case(name)).map(|(number, _)| number);
         let directive = |text: &str| match text.rsplit_once('=') {
             Some((target, name)) => Some((target.split('[').next()?.to_owned(), level(name)?)),
-            None => Some(level(text).map_or_else(|| (text.to_owned(), LEVELS.len() as u8 - 1), |level| (String::new(), level))),
+            None => Some(
+                level(text).map_or_else(|| (text.to_owned(), LEVELS.len() as u8 - 1), |level| (String::new(), level)),
+            ),
         };
         Self(text.split(',').map(str::trim).filter(|it| !it.is_empty()).filter_map(directive).collect())
     }
@@ -64,7 +67,11 @@ mod tests {
         let shows = |text, level, target| LogFilter::parse(text).shows(&Header { level, target, place: "" });
         assert!(shows("", 3, "raft") && shows("error", 3, "raft") && !shows("", 4, "raft"));
         assert!(shows("debug", 4, "raft") && !shows("debug", 5, "raft") && shows("raft", 5, "raft::log"));
-        assert!(shows("trace,h2=info", 5, "raft") && !shows("trace,h2=info", 4, "h2::codec") && !shows("raft=debug", 4, "h2"));
+        assert!(
+            shows("trace,h2=info", 5, "raft")
+                && !shows("trace,h2=info", 4, "h2::codec")
+                && !shows("raft=debug", 4, "h2")
+        );
         assert_eq!(["", "warn", "info,raft[vote]=DEBUG"].map(|it| LogFilter::parse(it).level()), [3, 3, 4]);
     }
 }

@@ -18,12 +18,11 @@ use delay_binaries::{code_map::short_path, names::Frame};
 use delay_driver::execution::Execution;
 use delay_formats::{
     event::{Event, FAULTS, Mark, Verb},
-    
     report,
 };
 use delay_sim::wire::{Act, Activity, Code, Effect, Fate, Injection, Kind, MILLISECOND, Site};
-pub(crate) use logs::LogFilter;
 use logs::Header;
+pub(crate) use logs::LogFilter;
 use ranks::Ranking;
 use rows::{Row, is_turning_point};
 use senders::Senders;
@@ -48,7 +47,10 @@ const SAVED_PARTS_MAX: usize = 4;
 /// Turns a `place` such as `raft-0.7.0/src/log.rs:3` into `raft/log.rs:3`.
 fn without_version(place: &str) -> String {
     let shorten = |(package, file): (&str, &str)| {
-        let dash = package.match_indices('-').map(|(at, _)| at).find(|at| package[at + 1..].starts_with(|it: char| it.is_ascii_digit()))?;
+        let dash = package
+            .match_indices('-')
+            .map(|(at, _)| at)
+            .find(|at| package[at + 1..].starts_with(|it: char| it.is_ascii_digit()))?;
         Some(format!("{}/{file}", &package[..dash]))
     };
     place.split_once("/src/").and_then(shorten).unwrap_or_else(|| place.to_owned())
@@ -98,27 +100,34 @@ impl<'a> Story<'a> {
     }
 
     /// The rows with their ranks. A report is compared with some `passing` executions. Without those the rows are for a trace or
-/// a diagram, and have no prints, so that no trace depends on them.
-fn rows(&self, passing: Option<&[Execution]>) -> Vec<Row<'a>> {
-let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
-let (mut closed, mut last_deviation, mut last_panic, mut last_send) = (HashSet::new(), None, None, None);
-let (prints, sums) = (passing.is_some() && self.shows_bytes, passing.is_some() && !self.names.is_verbose);
-let (filter, mut last_log) = (LogFilter::from_environment(), None);
-let has_logs = self.activities().iter().any(|it| it.act == Act::Log);
-let panic = self.events.last().filter(|it| it.kind == Kind::Panic);
-let message = &panic.map(|it| self.execution.panic_text(it).1).unwrap_or_default();
-let ranking = Ranking { execution: self.execution, activities: self.activities(), passing: passing.unwrap_or_default(), message, sums };
-ranking.rows(|it| match it.act {
-// `tracing` may pass an event on to `log`.
-Act::Log => {
-    let is_copy = last_log.replace((it.host, it.time, it.text.clone())) == last_log && !it.bytes.0.ends_with(' ');
-    prints && !is_copy && Header::of(it).is_some_and(|header| filter.shows(&header))
-}
-Act::Observe | Act::Call => prints,
-// The list of the incident has told of latency and the rest of the environment.
-Act::Outage if sums && (it.host, it.peer) == (0, 0) => false,
-Act::Print if has_logs && self.stack_of(it).any(|frame| frame.code == Code::Logging) => false,
-Act::Panic => {
+    /// a diagram, and have no prints, so that no trace depends on them.
+    fn rows(&self, passing: Option<&[Execution]>) -> Vec<Row<'a>> {
+        let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
+        let (mut closed, mut last_deviation, mut last_panic, mut last_send) = (HashSet::new(), None, None, None);
+        let (prints, sums) = (passing.is_some() && self.shows_bytes, passing.is_some() && !self.names.is_verbose);
+        let (filter, mut last_log) = (LogFilter::from_environment(), None);
+        let has_logs = self.activities().iter().any(|it| it.act == Act::Log);
+        let panic = self.events.last().filter(|it| it.kind == Kind::Panic);
+        let message = &panic.map(|it| self.execution.panic_text(it).1).unwrap_or_default();
+        let ranking = Ranking {
+            execution: self.execution,
+            activities: self.activities(),
+            passing: passing.unwrap_or_default(),
+            message,
+            sums,
+        };
+        ranking.rows(|it| match it.act {
+            // `tracing` may pass an event on to `log`.
+            Act::Log => {
+                let is_copy =
+                    last_log.replace((it.host, it.time, it.text.clone())) == last_log && !it.bytes.0.ends_with(' ');
+                prints && !is_copy && Header::of(it).is_some_and(|header| filter.shows(&header))
+            }
+            Act::Observe | Act::Call => prints,
+            // The list of the incident has told of latency and the rest of the environment.
+            Act::Outage if sums && (it.host, it.peer) == (0, 0) => false,
+            Act::Print if has_logs && self.stack_of(it).any(|frame| frame.code == Code::Logging) => false,
+            Act::Panic => {
                 last_panic = Some(it.step);
                 true
             }
@@ -149,17 +158,22 @@ Act::Panic => {
     }
 
     /// The calls that have led to an `activity`, innermost first.
-fn stack_of(&self, activity: &Activity) -> impl Iterator<Item = Rc<Frame>> {
-    self.execution.numbered_stack(activity.stack).iter().map(|address| self.names.frame(*address))
-}
+    fn stack_of(&self, activity: &Activity) -> impl Iterator<Item = Rc<Frame>> {
+        self.execution.numbered_stack(activity.stack).iter().map(|address| self.names.frame(*address))
+    }
 
-/// The user's frames of an `activity`. A dependency's own task has none, although its site names the line that has started it.
-fn frames(&self, activity: &Activity) -> Vec<Rc<Frame>> {
-    let own: Vec<_> = self.stack_of(activity).filter(|frame| frame.code == Code::Own).collect();
-    if own.iter().any(|frame| frame.address == activity.site.own) { own } else { Vec::new() }
-}
+    /// The user's frames of an `activity`. A dependency's own task has none, although its site names the line that has started it.
+    fn frames(&self, activity: &Activity) -> Vec<Rc<Frame>> {
+        let own: Vec<_> = self.stack_of(activity).filter(|frame| frame.code == Code::Own).collect();
+        let is_in_stack = own.iter().any(|frame| frame.address == activity.site.own);
+        // A build script's code, such as a gRPC client, says less than its caller does.
+        let is_written = |frame: &Rc<Frame>| {
+            !frame.line.as_ref().is_some_and(|line| line.contains("/build/") && line.contains("/out/"))
+        };
+        own.into_iter().filter(|frame| is_in_stack && is_written(frame)).collect()
+    }
 
-/// The frame that has sent or written each message and record, by its stack and site.
+    /// The frame that has sent or written each message and record, by its stack and site.
     fn senders(&self) -> HashMap<(u32, Site), Rc<Frame>> {
         let writes = self.activities().iter().filter(|it| matches!(it.act, Act::Send | Act::Write));
         let writes: HashMap<_, _> = writes.map(|it| ((it.stack, it.site), it)).collect();
@@ -173,15 +187,21 @@ fn frames(&self, activity: &Activity) -> Vec<Rc<Frame>> {
     /// The user's line, or else the line in a dependency.
     fn activity_place(&self, activity: &Activity, wording: &Wording<'_>) -> Option<String> {
         if let Some(Header { place, .. }) = Header::of(activity) {
-    return Some(short_path(place, &self.names.root)).filter(|place| !place.starts_with(':'));
-}
-if matches!(activity.act, Act::Send | Act::Write | Act::Receive | Act::Sync | Act::Change) && self.frames(activity).is_empty() {
-    return None;
-}
-let call = self.calls.at(activity.stack, activity.site, false);
+            return Some(short_path(place, &self.names.root)).filter(|place| !place.starts_with(':'));
+        }
+        if matches!(
+            activity.act,
+            Act::Send | Act::Write | Act::Receive | Act::Sync | Act::Change | Act::Call | Act::Observe
+        ) {
+            return wording
+                .sender(activity)
+                .and_then(|it| it.line.clone())
+                .or_else(|| first_line(&self.frames(activity)));
+        }
+        let call = self.calls.at(activity.stack, activity.site, false);
         let in_library =
             || Within::deepest(&call).filter(|_| activity.act == Act::Panic).map(|it| it.line().to_owned());
-        wording.sender(activity).and_then(|it| it.line.clone()).or_else(|| first_line(&call.own)).or_else(in_library)
+        first_line(&call.own).or_else(in_library)
     }
 
     /// A second line in the same file is shown by its number.
@@ -195,45 +215,71 @@ let call = self.calls.at(activity.stack, activity.site, false);
     }
 
     /// Adds the faults of the incident, and an `excerpt` of the timeline.
-pub(super) fn push_timeline(&self, page: &mut Page, excerpt: &Excerpt<'_>) {
-    let (mut rows, faults) = (self.rows(Some(excerpt.passing)), self.injections());
-    let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
-    if !faults.is_empty() {
-        page.push_paragraph("incident:");
-    }
-    for fault in &faults {
-        let text = fault_name(fault) + &sentences::duration(fault, self.activities(), end);
-        page.push_row(report::Row::Turn { now: Some(fault.at * MILLISECOND), text }, 0);
-    }
-    page.push_paragraph("timeline, in virtual time:");
-    let is_shown = |row: &Row<'_>| row.rank <= excerpt.rows || excerpt.has_set_up && row.rank.wrapping_sub(ranks::SET_UP_RANK) <= excerpt.rows;
-    page.leave_out(rows.iter().filter(|row| !is_shown(row)).count());
-    rows.retain(is_shown);
-    let mut wording = Wording::new(self.execution, self.senders(), &rows, self.shows_bytes.then_some(excerpt.columns / 2));
-    wording.shows_binary = self.names.is_verbose;
-    let name_columns = wording.hosts.iter().map(String::len).max().unwrap_or(0);
-    for row in &rows {
-        let (first, mut place) = (row.parts[0], self.row_place(row, &wording));
-if wording.row(row, usize::MAX).len() + place.len() + name_columns + MARGIN_COLUMNS > excerpt.columns {
-    place = without_version(&place);
-}
-        let columns = excerpt.columns.saturating_sub(MARGIN_COLUMNS + name_columns + place.len());
-        let (text, now) = (wording.row(row, columns.max(SENTENCE_COLUMNS_MIN)), first.time * MILLISECOND);
-        let place = Some(place).filter(|place| !place.is_empty());
-        let line = if is_turning_point(first) {
-            report::Row::Turn { now: Some(now), text: text + &place.map(|it| format!(", at {it}")).unwrap_or_default() }
-        } else {
-            let (process, action, is_cause) = (wording.host(first).to_owned(), Verb::Other.with(text), row.surprise == contrast::SURPRISE_MAX && !ranks::is_damaged(row));
-            report::Row::Moment(Box::new(Event { step: first.step.into(), now, process, action, place, is_cause, ..Event::default() }))
+    pub(super) fn push_timeline(&self, page: &mut Page, excerpt: &Excerpt<'_>) {
+        let (mut rows, faults) = (self.rows(Some(excerpt.passing)), self.injections());
+        let Some(end) = rows.last().map(|row| row.parts[0].time) else { return };
+        if !faults.is_empty() {
+            page.push_paragraph("incident:");
+        }
+        for fault in &faults {
+            let text = fault_name(fault) + &sentences::duration(fault, self.activities(), end);
+            page.push_row(report::Row::Turn { now: Some(fault.at * MILLISECOND), text }, 0);
+        }
+        page.push_paragraph("timeline, in virtual time:");
+        let is_shown = |row: &Row<'_>| {
+            row.rank <= excerpt.rows || excerpt.has_set_up && row.rank.wrapping_sub(ranks::SET_UP_RANK) <= excerpt.rows
         };
-        page.push_row(line, row.rank % ranks::SET_UP_RANK * excerpt.rank_step);
+        page.leave_out(rows.iter().filter(|row| !is_shown(row)).count());
+        rows.retain(is_shown);
+        let mut wording =
+            Wording::new(self.execution, self.senders(), &rows, self.shows_bytes.then_some(excerpt.columns / 2));
+        wording.shows_binary = self.names.is_verbose;
+        let name_columns = wording.hosts.iter().map(String::len).max().unwrap_or(0);
+        for row in &rows {
+            let (first, mut place) = (row.parts[0], self.row_place(row, &wording));
+            if wording.row(row, usize::MAX).len() + place.len() + name_columns + MARGIN_COLUMNS > excerpt.columns {
+                place = without_version(&place);
+            }
+            let columns = excerpt.columns.saturating_sub(MARGIN_COLUMNS + name_columns + place.len());
+            let (text, now) = (wording.row(row, columns.max(SENTENCE_COLUMNS_MIN)), first.time * MILLISECOND);
+            let place = Some(place).filter(|place| !place.is_empty());
+            let line = if is_turning_point(first) {
+                report::Row::Turn {
+                    now: Some(now),
+                    text: text + &place.map(|it| format!(", at {it}")).unwrap_or_default(),
+                }
+            } else {
+                let (process, action, is_cause) = (
+                    wording.host(first).to_owned(),
+                    Verb::Other.with(text),
+                    row.surprise == contrast::SURPRISE_MAX && !ranks::is_damaged(row),
+                );
+                report::Row::Moment(Box::new(Event {
+                    step: first.step.into(),
+                    now,
+                    process,
+                    action,
+                    place,
+                    is_cause,
+                    ..Event::default()
+                }))
+            };
+            page.push_row(line, row.rank % ranks::SET_UP_RANK * excerpt.rank_step);
+        }
+        if let Some(rank) = rows
+            .iter()
+            .filter(|row| row.surprise == contrast::SURPRISE_MAX && !ranks::is_damaged(row) && row.rank > 0)
+            .map(|row| row.rank)
+            .min()
+        {
+            page.push(
+                &format!("(> marks what no passing execution has, of {} compared)", excerpt.passing.len()),
+                rank % ranks::SET_UP_RANK * excerpt.rank_step,
+            );
+        }
     }
-    if let Some(rank) = rows.iter().filter(|row| row.surprise == contrast::SURPRISE_MAX && !ranks::is_damaged(row) && row.rank > 0).map(|row| row.rank).min() {
-        page.push(&format!("(> marks what no passing execution has, of {} compared)", excerpt.passing.len()), rank % ranks::SET_UP_RANK * excerpt.rank_step);
-    }
-}
 
-/// The faults of the incident that have come before the failure.
+    /// The faults of the incident that have come before the failure.
     pub(super) fn injections(&self) -> Vec<Injection> {
         let end = self.activities().last().map_or(0, |it| it.time);
         self.execution.injections().into_iter().filter(|it| it.at <= end).collect()

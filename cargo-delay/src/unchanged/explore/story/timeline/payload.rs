@@ -16,8 +16,8 @@ pub(super) struct Payload {
     /// The bytes as text, or else in hexadecimal.
     pub(super) text: String,
     pub(super) is_binary: bool,
-/// What a person can read in binary data: a small number, or a text with a few bytes around it.
-pub(super) gist: Option<String>,
+    /// What a person can read in binary data: a small number, or a text with a few bytes around it.
+    pub(super) gist: Option<String>,
     /// The number of all bytes, and whether `text` stands for all of them.
     pub(super) length: usize,
     pub(super) is_whole: bool,
@@ -44,18 +44,20 @@ impl Payload {
             return Self::new(&bytes, length);
         }
         let text = without_decoration(&String::from_utf8_lossy(&bytes));
-        Self { text, is_binary: false, gist: None, length, is_whole: bytes.len() == length } }
+        Self { text, is_binary: false, gist: None, length, is_whole: bytes.len() == length }
+    }
 
-/// Whether these are bytes that mean nothing to a reader.
-pub(super) fn is_opaque(&self) -> bool {
-    self.is_binary && self.gist.is_none() && self.length > 0
-}
+    /// Whether these are bytes that mean nothing to a reader.
+    pub(super) fn is_opaque(&self) -> bool {
+        self.is_binary && self.gist.is_none() && self.length > 0
+    }
 }
 
 /// See [`Payload::gist`]. The `bytes` are the first of so many, `length`.
 fn gist(bytes: &[u8], length: usize) -> Option<String> {
     if matches!(length, 1 | 2 | 4 | 8) {
-        let number = |bytes: &mut dyn Iterator<Item = &u8>| bytes.fold(0, |number, byte| number << 8 | u64::from(*byte));
+        let number =
+            |bytes: &mut dyn Iterator<Item = &u8>| bytes.fold(0, |number, byte| number << 8 | u64::from(*byte));
         // Of both byte orders, the one that gives a small number is meant.
         let number = number(&mut bytes.iter()).min(number(&mut bytes.iter().rev()));
         return (number >> if length < 8 { 8 } else { 16 } == 0).then(|| format!("the number {number}"));

@@ -40,8 +40,14 @@ enum Queue {
 
 impl Queue {
     /// Each queue with the distance between its turns.
-    const STRIDES: [(Self, usize); 6] =
-        [(Self::LastInput, 1), (Self::Surprising, 2), (Self::Mentioned, 3), (Self::Damaged, 5), (Self::OfClients, 5), (Self::Nearby, 6)];
+    const STRIDES: [(Self, usize); 6] = [
+        (Self::LastInput, 1),
+        (Self::Surprising, 2),
+        (Self::Mentioned, 3),
+        (Self::Damaged, 5),
+        (Self::OfClients, 5),
+        (Self::Nearby, 6),
+    ];
 }
 
 /// Whether a fault has changed what the row tells of.
@@ -56,13 +62,16 @@ pub(super) fn is_damaged(row: &Row<'_>) -> bool {
 /// For each row, how many rows lie between it and the failure at the end. A row near a fault counts as near too.
 fn distances(rows: &[Row<'_>]) -> Vec<usize> {
     let faults: Vec<usize> = (0..rows.len()).filter(|at| rows[*at].parts[0].is_disruption()).collect();
-    (0..rows.len()).map(|at| faults.iter().map(|fault| 4 * fault.abs_diff(at)).fold(rows.len() - at, usize::min)).collect()
+    (0..rows.len())
+        .map(|at| faults.iter().map(|fault| 4 * fault.abs_diff(at)).fold(rows.len() - at, usize::min))
+        .collect()
 }
 
 /// The indices of the `rows` whose text has a rare word of the `message`. Only a word with a digit is likely to be a value.
 fn mentions(rows: &[Row<'_>], message: &str) -> HashSet<usize> {
     let is_separator = |it: char| !it.is_ascii_alphanumeric();
-    let words = message.split(is_separator).filter(|word| word.len() > 1 && word.contains(|it: char| it.is_ascii_digit()));
+    let words =
+        message.split(is_separator).filter(|word| word.len() > 1 && word.contains(|it: char| it.is_ascii_digit()));
     let mut found: HashMap<_, HashSet<usize>> = words.map(|word| (word, HashSet::new())).collect();
     for (at, row) in rows.iter().enumerate().filter(|(_, row)| !row.is_sum) {
         for word in row.parts.iter().flat_map(|part| part.bytes.0.split(is_separator)) {
@@ -103,7 +112,8 @@ impl<'a> Ranking<'a, '_> {
         let mut rows = fold(self.activities, rows, |row| self.sums && self.is_opaque(row) && !is_of_client(row));
         let set_up = rows.iter().rposition(|row| row.parts[0].act == Act::Explore).map_or(0, |at| at + 1);
         let turns = self.turns(&rows, set_up, is_of_client);
-        let mut order: Vec<usize> = (0..rows.len()).filter(|at| !is_turning_point(rows[*at].parts[0]) || *at < set_up).collect();
+        let mut order: Vec<usize> =
+            (0..rows.len()).filter(|at| !is_turning_point(rows[*at].parts[0]) || *at < set_up).collect();
         order.sort_by_key(|at| (turns[*at].is_none(), turns[*at], Reverse(*at)));
         for (at, rank) in order.into_iter().zip(1..) {
             rows[at].rank = rank + if turns[at].is_none() { SET_UP_RANK } else { 0 };
@@ -123,7 +133,9 @@ impl<'a> Ranking<'a, '_> {
         };
         let weights: Vec<usize> = rows.iter().map(weight).collect();
         let failing = self.activities.last().map(|it| it.host);
-        let last_input = rows.iter().rposition(|row| row.parts.iter().any(|it| (it.act, it.fate, Some(it.peer)) == (Act::Send, Fate::Arrived, failing)));
+        let last_input = rows.iter().rposition(|row| {
+            row.parts.iter().any(|it| (it.act, it.fate, Some(it.peer)) == (Act::Send, Fate::Arrived, failing))
+        });
         let mut turns = vec![None; rows.len()];
         for (queue, stride) in Queue::STRIDES {
             // The cost of a row in this queue, if it is a member.
@@ -132,13 +144,17 @@ impl<'a> Ranking<'a, '_> {
                 let interest = row.surprise as usize * weights[at];
                 match queue {
                     _ if is_turning_point(row.parts[0]) => None,
-                    Queue::Damaged => (is_damaged(row) && (at >= set_up || row.parts[0].fate == Fate::Lost && row.parts[0].act != Act::Send)).then_some(1),
+                    Queue::Damaged => (is_damaged(row)
+                        && (at >= set_up || row.parts[0].fate == Fate::Lost && row.parts[0].act != Act::Send))
+                        .then_some(1),
                     Queue::Mentioned => mentions.contains(&at).then_some(nearness),
                     _ if at < set_up => None,
                     Queue::LastInput => (Some(at) == last_input).then_some(1),
                     // A sync has a row of its own only on a slow disk.
-Queue::Surprising if row.parts[0].act == Act::Sync => None,
-Queue::Surprising => (interest >= 4 * SURPRISE_MIN as usize).then(|| 100 * SURPRISE_MAX as usize / interest),
+                    Queue::Surprising if row.parts[0].act == Act::Sync => None,
+                    Queue::Surprising => {
+                        (interest >= 4 * SURPRISE_MIN as usize).then(|| 100 * SURPRISE_MAX as usize / interest)
+                    }
                     Queue::OfClients => is_of_client(row).then_some(nearness),
                     Queue::Nearby => Some(nearness),
                 }
@@ -184,7 +200,12 @@ mod tests {
 
     #[test]
     fn a_rare_word_of_the_failure_is_followed() {
-        let write = |value: u32| Activity { act: Act::Observe, bytes: Text(format!("x = {value}")), length: 7, ..Activity::default() };
+        let write = |value: u32| Activity {
+            act: Act::Observe,
+            bytes: Text(format!("x = {value}")),
+            length: 7,
+            ..Activity::default()
+        };
         assert!(best(&execution((100..600).map(write).collect()), &[])[..3].contains(&&write(250)));
     }
 
@@ -204,15 +225,16 @@ mod tests {
     }
 
     #[test]
-fn heartbeats_to_thirty_nodes_are_one_row_except_near_the_failure() {
-    let beat = |time, peer| Activity { peer, time, bytes: Text("beat".to_owned()), length: 4, ..Activity::default() };
-    let failing = execution((0..100).flat_map(|time| (1..=30).map(move |peer| beat(time, peer))).collect());
-    let rows = rows_of(&failing, &[], true);
-    let sizes: Vec<_> = rows.iter().map(|row| (row.parts.len(), row.repeats.len())).collect();
-    assert_eq!(sizes[..2], [(30, 96), (30, 0)]);
-}
+    fn heartbeats_to_thirty_nodes_are_one_row_except_near_the_failure() {
+        let beat =
+            |time, peer| Activity { peer, time, bytes: Text("beat".to_owned()), length: 4, ..Activity::default() };
+        let failing = execution((0..100).flat_map(|time| (1..=30).map(move |peer| beat(time, peer))).collect());
+        let rows = rows_of(&failing, &[], true);
+        let sizes: Vec<_> = rows.iter().map(|row| (row.parts.len(), row.repeats.len())).collect();
+        assert_eq!(sizes[..2], [(30, 96), (30, 0)]);
+    }
 
-#[test]
+    #[test]
     fn binary_traffic_is_summed_by_fate_and_the_set_up_comes_last() {
         let mut timeline = vec![log(1, 1), Activity { act: Act::Explore, ..Activity::default() }];
         timeline.extend((0..20).map(|byte| datagram(2 + usize::from(byte % 2), byte, Fate::Lost)));

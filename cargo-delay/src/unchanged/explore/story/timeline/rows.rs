@@ -8,13 +8,13 @@ pub(super) struct Row<'a> {
     /// the pieces of a printed line.
     pub(super) parts: Vec<&'a Activity>,
     /// The parts of the later rows that are folded into this one.
-pub(super) repeats: Vec<Vec<&'a Activity>>,
-/// The row stands for all messages or writes of its link and period, whatever their bytes.
-pub(super) is_sum: bool,
-/// How much the row differs from passing executions (`contrast.rs`).
-pub(super) surprise: u32,
-/// How many rows say more about the failure. A turning point has 0.
-pub(super) rank: usize,
+    pub(super) repeats: Vec<Vec<&'a Activity>>,
+    /// The row stands for all messages or writes of its link and period, whatever their bytes.
+    pub(super) is_sum: bool,
+    /// How much the row differs from passing executions (`contrast.rs`).
+    pub(super) surprise: u32,
+    /// How many rows say more about the failure. A turning point has 0.
+    pub(super) rank: usize,
 }
 
 /// The last so many messages of the host that fails are never folded.
@@ -38,7 +38,7 @@ impl<'a> Row<'a> {
         match first.act {
             Act::Receive => vec![&all[first.source]],
             Act::Send if !continues(first, last) => vec![first],
-Act::Write => vec![first],
+            Act::Write => vec![first],
             _ => self.parts.clone(),
         }
     }
@@ -97,34 +97,49 @@ pub(super) fn join<'a>(activities: &'a [Activity], mut is_shown: impl FnMut(&Act
 
 /// Folds each of the `rows` into an equal one since the last turning point. Rows that `is_summed` are equal whatever their bytes
 /// and their receivers are.
-pub(super) fn fold<'a>(activities: &'a [Activity], rows: Vec<Row<'a>>, is_summed: impl Fn(&Row<'a>) -> bool) -> Vec<Row<'a>> {
+pub(super) fn fold<'a>(
+    activities: &'a [Activity],
+    rows: Vec<Row<'a>>,
+    is_summed: impl Fn(&Row<'a>) -> bool,
+) -> Vec<Row<'a>> {
     // The copies of a message can have different fates.
-let split = |row: Row<'a>| match is_summed(&row) {
-    true if row.parts[0].act == Act::Send && !continues(row.parts[0], row.parts[row.parts.len() - 1]) => {
-        row.parts.iter().map(|part| Row { parts: vec![part], repeats: Vec::new(), is_sum: true, ..row }).collect()
-    }
-    is_sum => vec![Row { is_sum, ..row }],
-};
-let (rows, failing): (Vec<Row<'a>>, _) = (rows.into_iter().flat_map(split).collect(), activities.last().map(|it| it.host));
-let is_message = |it: &Activity| matches!(it.act, Act::Send | Act::Receive) && [Some(it.host), Some(it.peer)].contains(&failing);
-let last: Vec<usize> = (0..rows.len()).rev().filter(|at| is_message(rows[*at].parts[0])).take(LAST_MESSAGES).collect();
-let (mut kept, mut known) = (Vec::<Row<'a>>::new(), HashMap::<_, usize>::new());
-for (index, row) in rows.into_iter().enumerate() {
-if is_turning_point(row.parts[0]) {
-    known.clear();
-}
-let content = |part: &&'a Activity| {
+    let split = |row: Row<'a>| match is_summed(&row) {
+        true if row.parts[0].act == Act::Send && !continues(row.parts[0], row.parts[row.parts.len() - 1]) => {
+            row.parts.iter().map(|part| Row { parts: vec![part], repeats: Vec::new(), is_sum: true, ..row }).collect()
+        }
+        is_sum => vec![Row { is_sum, ..row }],
+    };
+    let (rows, failing): (Vec<Row<'a>>, _) =
+        (rows.into_iter().flat_map(split).collect(), activities.last().map(|it| it.host));
+    let is_message =
+        |it: &Activity| matches!(it.act, Act::Send | Act::Receive) && [Some(it.host), Some(it.peer)].contains(&failing);
+    let last: Vec<usize> =
+        (0..rows.len()).rev().filter(|at| is_message(rows[*at].parts[0])).take(LAST_MESSAGES).collect();
+    let (mut kept, mut known) = (Vec::<Row<'a>>::new(), HashMap::<_, usize>::new());
+    for (index, row) in rows.into_iter().enumerate() {
+        if is_turning_point(row.parts[0]) {
+            known.clear();
+        }
+        let content = |part: &&'a Activity| {
             let it = if part.act == Act::Receive { &activities[part.source] } else { *part };
             // On loopback, only the port tells the receivers apart.
             let receiver = (it.peer, (it.host == it.peer).then_some(it.port));
             let details = (it.length, &it.bytes.0, (it.act == Act::Write).then_some(it.source));
-            let (receiver, details) = if row.is_sum { ((part.act == Act::Receive).then_some(receiver), None) } else { (Some(receiver), Some(details)) };
+            let (receiver, details) = if row.is_sum {
+                ((part.act == Act::Receive).then_some(receiver), None)
+            } else {
+                (Some(receiver), Some(details))
+            };
             (part.act, it.host, it.fate, it.is_held, it.site.own, &it.text.0, receiver, details)
         };
         let mut key: Vec<_> = row.parts.iter().map(content).collect();
         key.sort_unstable();
         key.dedup_by(|_, _| row.is_sum);
-        if let Some(first) = known.get(&key).filter(|_| !last.contains(&index) && row.parts[0].act != Act::Call).map(|first| &mut kept[*first]) {
+        if let Some(first) = known
+            .get(&key)
+            .filter(|_| !last.contains(&index) && row.parts[0].act != Act::Call)
+            .map(|first| &mut kept[*first])
+        {
             first.surprise = first.surprise.max(row.surprise);
             first.repeats.push(row.parts);
         } else {

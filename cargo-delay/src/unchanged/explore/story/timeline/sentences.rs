@@ -1,7 +1,8 @@
 //! The words for the rows of a timeline, and for the faults of an incident.
 
 use super::{
-    differences::Fields, logs::Header,
+    differences::Fields,
+    logs::Header,
     payload::Payload,
     rows::{Row, continues, is_sync_of},
 };
@@ -65,9 +66,9 @@ pub(super) struct Wording<'a> {
     execution: &'a Execution,
     pub(super) hosts: Vec<String>,
     /// How much of a message is shown. With `None`, only its length is.
-columns: Option<usize>,
-/// Bytes that are no text are shown too.
-pub(super) shows_binary: bool,
+    columns: Option<usize>,
+    /// Bytes that are no text are shown too.
+    pub(super) shows_binary: bool,
     /// The numbers of the connections of the test's host, from 1. Only these numbers tell the test's clients apart.
     connections: HashMap<usize, usize>,
     /// The frame that has sent or written each message and record, by its stack and site.
@@ -99,7 +100,17 @@ impl<'a> Wording<'a> {
         }
         let receipts = execution.timeline.iter().filter(|it| it.act == Act::Receive);
         let read = receipts.map(|it| &execution.timeline[it.source]).collect();
-        Self { execution, hosts: execution.hosts(), columns, shows_binary: true, connections, senders, neighbours, read, end }
+        Self {
+            execution,
+            hosts: execution.hosts(),
+            columns,
+            shows_binary: true,
+            connections,
+            senders,
+            neighbours,
+            read,
+            end,
+        }
     }
 
     pub(super) fn sender(&self, activity: &Activity) -> Option<&Frame> {
@@ -122,50 +133,69 @@ impl<'a> Wording<'a> {
     }
 
     /// Names the function that has made a message or a record, if the program has several such functions.
-fn maker(&self, activity: &Activity) -> String {
-    let symbols: HashSet<_> = self.senders.values().map(|it| &it.symbol).collect();
-    let sender = self.sender(activity).filter(|it| !it.symbol.is_empty() && symbols.len() > 1);
-    sender.map(|it| format!(" (made by {})", short_name(&it.symbol))).unwrap_or_default()
-}
-
-/// The bytes of some consecutive writes. Binary data also gets the name of the function that has written it.
-pub(super) fn payload(&self, parts: &[&Activity]) -> String {
-    let payload = Payload::of(parts);
-    match (self.columns.filter(|_| payload.length > 0), &payload.gist) {
-        (None, _) => format!("{} {}", payload.length, if payload.length == 1 { "byte" } else { "bytes" }),
-        (Some(columns), _) if !payload.is_binary => self.neighbours.preview(&payload, columns),
-        (Some(columns), _) if self.shows_binary => self.neighbours.preview(&payload, columns) + &self.maker(parts[0]),
-        (Some(columns), Some(gist)) => console::truncate_str(gist, columns, "..`").into_owned(),
-        (Some(_), None) => count(payload.length as u64, "byte") + &self.maker(parts[0]),
+    fn maker(&self, activity: &Activity) -> String {
+        let symbols: HashSet<_> = self.senders.values().map(|it| &it.symbol).collect();
+        let sender = self.sender(activity).filter(|it| !it.symbol.is_empty() && symbols.len() > 1);
+        sender.map(|it| format!(" (made by {})", short_name(&it.symbol))).unwrap_or_default()
     }
-}
 
-/// The sentence for a row that sums up several messages or writes.
-fn sum(&self, Row { parts, repeats, .. }: &Row<'_>) -> String {
-    let all: Vec<&Activity> = parts.iter().chain(repeats.iter().flatten()).copied().filter(|it| it.act == parts[0].act).collect();
-    let (first, last, number) = (all[0], all[all.len() - 1], all.len() as u64);
-    let (maker, until) = (self.maker(first), if last.time > first.time { format!(", until {} ms", last.time) } else { String::new() });
-    if first.act == Act::Write {
-        let fate = if first.fate == Fate::Lost { ", and loses that later" } else { "" };
-        return format!("writes {number} times to {}{maker}{until}{fate}", first.text.0);
+    /// The bytes of some consecutive writes. Binary data also gets the name of the function that has written it.
+    pub(super) fn payload(&self, parts: &[&Activity]) -> String {
+        let payload = Payload::of(parts);
+        match (self.columns.filter(|_| payload.length > 0), &payload.gist) {
+            (None, _) => format!("{} {}", payload.length, if payload.length == 1 { "byte" } else { "bytes" }),
+            (Some(columns), _) if !payload.is_binary => self.neighbours.preview(&payload, columns),
+            (Some(columns), _) if self.shows_binary => {
+                self.neighbours.preview(&payload, columns) + &self.maker(parts[0])
+            }
+            (Some(columns), Some(gist)) => console::truncate_str(gist, columns, "..`").into_owned(),
+            (Some(_), None) => count(payload.length as u64, "byte") + &self.maker(parts[0]),
+        }
     }
-    let noun = |it: &Activity| count(number, if it.connection > 0 { "message" } else { "datagram" });
-    if first.act == Act::Receive {
-        let [oldest, newest] = [first, last].map(|it| &self.execution.timeline[it.source]);
-        return format!("reads {} that {} sent from {} to {} ms", noun(oldest), self.host(oldest), oldest.time, newest.time);
-    }
-    let peers: BTreeSet<String> = all.iter().map(|it| self.peer(it, false)).collect();
-    let fate = match (first.fate, first.is_held) {
-        (Fate::Lost, _) => " lost".to_owned(),
-        (Fate::Unsent, _) => " whose writes fail".to_owned(),
-        (Fate::Pending, true) => " held back for good".to_owned(),
-        (Fate::Arrived, true) => return format!("to {}: {}{maker} held back until {} ms", names(&Vec::from_iter(peers)), noun(first), last.arrival),
-        (Fate::Pending | Fate::Arrived, false) => String::new(),
-    };
-    format!("to {}: {}{maker}{fate}{until}", names(&Vec::from_iter(peers)), noun(first))
-}
 
-/// The receivers of the `copies` of a message, each with what has become of its copy unless that has arrived at once.
+    /// The sentence for a row that sums up several messages or writes.
+    fn sum(&self, Row { parts, repeats, .. }: &Row<'_>) -> String {
+        let all: Vec<&Activity> =
+            parts.iter().chain(repeats.iter().flatten()).copied().filter(|it| it.act == parts[0].act).collect();
+        let (first, last, number) = (all[0], all[all.len() - 1], all.len() as u64);
+        let (maker, until) = (
+            self.maker(first),
+            if last.time > first.time { format!(", until {} ms", last.time) } else { String::new() },
+        );
+        if first.act == Act::Write {
+            let fate = if first.fate == Fate::Lost { ", and loses that later" } else { "" };
+            return format!("writes {number} times to {}{maker}{until}{fate}", first.text.0);
+        }
+        let noun = |it: &Activity| count(number, if it.connection > 0 { "message" } else { "datagram" });
+        if first.act == Act::Receive {
+            let [oldest, newest] = [first, last].map(|it| &self.execution.timeline[it.source]);
+            return format!(
+                "reads {} that {} sent from {} to {} ms",
+                noun(oldest),
+                self.host(oldest),
+                oldest.time,
+                newest.time
+            );
+        }
+        let peers: BTreeSet<String> = all.iter().map(|it| self.peer(it, false)).collect();
+        let fate = match (first.fate, first.is_held) {
+            (Fate::Lost, _) => " lost".to_owned(),
+            (Fate::Unsent, _) => " whose writes fail".to_owned(),
+            (Fate::Pending, true) => " held back for good".to_owned(),
+            (Fate::Arrived, true) => {
+                return format!(
+                    "to {}: {}{maker} held back until {} ms",
+                    names(&Vec::from_iter(peers)),
+                    noun(first),
+                    last.arrival
+                );
+            }
+            (Fate::Pending | Fate::Arrived, false) => String::new(),
+        };
+        format!("to {}: {}{maker}{fate}{until}", names(&Vec::from_iter(peers)), noun(first))
+    }
+
+    /// The receivers of the `copies` of a message, each with what has become of its copy unless that has arrived at once.
     fn receivers(&self, copies: &[&Activity], is_numbered: bool) -> String {
         let mut groups = BTreeMap::<_, Vec<&Activity>>::new();
         let is_unread = |it: &Activity| {
@@ -254,9 +284,9 @@ fn sum(&self, Row { parts, repeats, .. }: &Row<'_>) -> String {
             Act::Loss => format!("loses {text}"),
             Act::Print => format!("prints {}", self.payload(parts)),
             Act::Log => format!("{} {}", Header::of(first).map_or("", |it| it.level_name()), Payload::of(parts).text),
-Act::Observe => format!("observes {}", Payload::of(parts).text),
-Act::Call => Payload::of(parts).text,
-Act::Timer => "has a call time out".to_owned(),
+            Act::Observe => format!("observes {}", Payload::of(parts).text),
+            Act::Call => Payload::of(parts).text,
+            Act::Timer => "has a call time out".to_owned(),
             Act::Start => format!("{host} starts again"),
             Act::Explore => "the set-up ends".to_owned(),
             Act::EndFaults => "the test ends all faults".to_owned(),
@@ -268,18 +298,19 @@ Act::Timer => "has a call time out".to_owned(),
     }
 
     /// The sentence for a `row` in at most so many `columns`.
-pub(super) fn row(&self, row @ Row { parts, repeats, .. }: &Row<'_>, columns: usize) -> String {
-if row.is_sum && !repeats.is_empty() {
-    return self.sum(row);
-}
-// A row that stands for several connections names none of them.
-let has_one_connection = repeats.iter().all(|it| it[0].connection == parts[0].connection);
-let text = self.parts(parts, has_one_connection);
-let again = match repeats.iter().map(|it| it[0]).collect::<Vec<_>>()[..] {
-[] => String::new(),
+    pub(super) fn row(&self, row @ Row { parts, repeats, .. }: &Row<'_>, columns: usize) -> String {
+        if row.is_sum && !repeats.is_empty() {
+            return self.sum(row);
+        }
+        // A row that stands for several connections names none of them.
+        let has_one_connection = repeats.iter().all(|it| it[0].connection == parts[0].connection);
+        let text = self.parts(parts, has_one_connection);
+        let again = match repeats.iter().map(|it| it[0]).collect::<Vec<_>>()[..] {
+            [] => String::new(),
             [.., Activity { time, .. }] if *time == parts[0].time => format!("; {} times", repeats.len() + 1),
-[Activity { time, .. }] => format!("; again at {time} ms"),
-            [.., Activity { time, .. }] => format!("; {} more times until {time} ms", repeats.len()), };
-console::truncate_str(&text, columns.saturating_sub(again.len()), "..").into_owned() + &again
+            [Activity { time, .. }] => format!("; again at {time} ms"),
+            [.., Activity { time, .. }] => format!("; {} more times until {time} ms", repeats.len()),
+        };
+        console::truncate_str(&text, columns.saturating_sub(again.len()), "..").into_owned() + &again
     }
 }

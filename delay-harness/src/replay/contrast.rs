@@ -1,0 +1,39 @@
+//! The messages and announcements of a failing execution that a passing one does not have.
+
+use delay_core::live::event::Event;
+use delay_formats::event::Action;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What the tasks of a passing execution have sent, received and announced.
+#[derive(Default)]
+pub(super) struct Usual(BTreeSet<(String, Action)>);
+
+fn is_statement(Event { action, .. }: &Event) -> bool {
+    action.verb.is_send() || action.verb.is_receipt() || action.verb.is_announcement()
+}
+
+impl Usual {
+    pub(super) fn of(passing: &[Event]) -> Self {
+        Self(passing.iter().filter(|it| is_statement(it)).map(|it| (it.process.clone(), it.action.clone())).collect())
+    }
+
+    /// Whether an `event` is a message or an announcement that the passing execution does not have in that task.
+    pub(super) fn lacks(&self, event: &Event) -> bool {
+        is_statement(event) && !self.0.contains(&(event.process.clone(), event.action.clone()))
+    }
+
+    /// The indices of the unusual `events` that have last changed something. For each task and kind of event, that is the first event
+    /// with the last value. Those of the `failing` task come first, and then the later ones.
+    pub(super) fn news(&self, events: &[Event], failing: Option<&str>) -> Vec<usize> {
+        let mut news = BTreeMap::new();
+        for (at, event) in events.iter().enumerate().filter(|(_, event)| self.lacks(event)) {
+            let known = news.entry((&event.process, event.action.without_numbers())).or_insert(at);
+            if events[*known].action != event.action {
+                *known = at;
+            }
+        }
+        let mut news: Vec<usize> = news.into_values().collect();
+        news.sort_by_key(|at| (Some(events[*at].process.as_str()) != failing, events.len() - at));
+        news
+    }
+}
