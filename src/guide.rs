@@ -24,6 +24,7 @@ macro_rules! page {
 page!(tokio_tests, "../docs/guide/unchanged-tests.md");
 page!(http_services, "../docs/guide/http-services.md");
 page!(races, "../docs/guide/races.md");
+page!(command_line_tools, "../docs/guide/command-line-tools.md");
 page!(databases, "../docs/guide/databases.md");
 page!(crashes, "../docs/guide/crashes.md");
 page!(storage, "../docs/guide/storage.md");

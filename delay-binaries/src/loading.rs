@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     fn this_test() -> Vec<u8> {
-        std::fs::read(std::env::current_exe().unwrap()).unwrap()
+        std::env::current_exe().and_then(std::fs::read).expect("the test binary can be read")
     }
 
     #[test]

@@ -57,6 +57,11 @@ fn delayed_at(place: u32, settings: &Settings) -> Schedule {
     Schedule::new(settings.clone(), 0, vec![deviation(place, delay::LONG)])
 }
 
+/// The reasons whose evidence a fake test can have. The end-to-end test of nodes has the other one.
+fn excuses() -> impl Iterator<Item = Excuse> {
+    Excuse::ALL.into_iter().filter(|excuse| *excuse != Excuse::NoTimeout)
+}
+
 /// Runs three failing schedules twice each, in a test that has the evidence for `excuse`. Returns how many executions have counted.
 fn run_with_evidence(excuse: Excuse, status: i32, settings: &Settings) -> (Driver<Failing>, usize) {
     let facts: Facts = match excuse {
@@ -66,6 +71,7 @@ fn run_with_evidence(excuse: Excuse, status: i32, settings: &Settings) -> (Drive
         Excuse::Race => &[(Fact::Raced, "")],
         Excuse::Flavor => &[(Fact::IsConverted, "")],
         Excuse::VirtualTime => &[(Fact::SkipsRealTime, "")],
+        Excuse::NoTimeout => unreachable!("its evidence is the stack of a real test"),
     };
     let serial = Scenario { race: 1, serial: Some((Vec::new(), Tempo::Settled)), ..Scenario::default() };
     let settings = Settings { scenario: (excuse == Excuse::Race).then_some(serial), ..settings.clone() };
@@ -81,7 +87,7 @@ fn run_with_evidence(excuse: Excuse, status: i32, settings: &Settings) -> (Drive
 
 #[test]
 fn each_reason_has_its_count_and_an_example_that_fails_again() {
-    for excuse in Excuse::ALL {
+    for excuse in excuses() {
         let (mut driver, counted) = run_with_evidence(excuse, FAILED, &settings());
         assert_eq!((counted, driver.set_aside.counts()), (0, [(excuse, 3)].into()));
         assert_eq!(driver.set_aside.summary().unwrap(), format!("3 set aside ({})", excuse.name()));
@@ -102,7 +108,7 @@ fn a_task_that_is_late_before_the_first_connection_is_checked_in_real_time() {
 
 #[test]
 fn no_reason_excuses_a_fatal_signal_or_a_replay() {
-    for excuse in Excuse::ALL {
+    for excuse in excuses() {
         for (status, settings) in [(SIGSEGV, settings()), (FAILED, settings().with(Switch::NoExcuses))] {
             let (driver, counted) = run_with_evidence(excuse, status, &settings);
             assert_eq!((counted, driver.set_aside.summary()), (6, None), "{excuse:?}");

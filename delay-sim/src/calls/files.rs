@@ -84,7 +84,9 @@ impl Name<'_> {
     ) -> i32 {
         let name = self.name;
         self.sim.before_file_change(|| resolve(name));
-        old.iter().for_each(|old| self.touch_changed(*old));
+        for old in old {
+            self.touch_changed(*old);
+        }
         match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
             Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), wording, call),
             Err(errno) => fail(errno),

@@ -94,9 +94,9 @@ impl Descriptor<'_> {
             libc::S_IFIFO => {
                 // A program's print is no step either, so that a trace survives an added log line.
                 if fd == number {
-                    before_pipe_use(self.sim, fd, true)
+                    before_pipe_use(self.sim, fd, true);
                 } else {
-                    touch_pipe(self.sim, fd, true)
+                    touch_pipe(self.sim, fd, true);
                 }
                 let bytes = bytes();
                 let write = |rest: &[u8]| at_once(fd, || libc::write(fd, rest.as_ptr().cast(), rest.len()));

@@ -124,7 +124,9 @@ fn wait(sim: &mut Sim, process: i32, options: i32) -> Option<Result<Option<usize
     let site = frames::site();
     sim.point(Kind::Read, Some(site).filter(|site| site.caller != 0), SOCKETS);
     if options & libc::WNOHANG != 0 || children.len() > 1 {
-        children.iter().for_each(|child| Subject::Status(*child).touch(sim, Use::Read));
+        for child in &children {
+            Subject::Status(*child).touch(sim, Use::Read);
+        }
     }
     loop {
         let has_ended =

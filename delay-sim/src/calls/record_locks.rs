@@ -108,9 +108,9 @@ fn attempt(sim: &mut Sim, fd: i32, command: i32, argument: &mut flock) -> Option
     }
     sim.programs.all[me].resources.awaited_holder = holder;
     if holder.is_some() {
-        _ = sim.block(Wait::Release, None)
+        _ = sim.block(Wait::Release, None);
     } else {
-        sim.give_way()
+        sim.give_way();
     }
     sim.programs.all[me].resources.awaited_holder = None;
     None

@@ -18,6 +18,7 @@ use crate::{
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
 use std::{
+    collections::btree_map::Entry,
     env,
     ffi::{CStr, CString, OsStr},
     io,
@@ -63,9 +64,9 @@ impl Request {
         let executable = &loader.executables[index];
         let obstacle = |why: &str| format!("`{}` {why}", executable.origin.name);
         self.check(sim, executable, &actions).map_err(obstacle)?;
-        if !sim.programs.imports.contains_key(&index) {
+        if let Entry::Vacant(entry) = sim.programs.imports.entry(index) {
             let imports = loader::resolve(executable, imports::replacement).map_err(|why| obstacle(&why))?;
-            sim.programs.imports.insert(index, imports);
+            entry.insert(imports);
         }
         let image = free_copy(sim, loader, index).map_err(|error| obstacle(&format!("cannot be loaded: {error}")))?;
         let surroundings = self.surroundings(sim, directory.as_deref(), &actions);

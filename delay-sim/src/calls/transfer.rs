@@ -14,12 +14,13 @@ use crate::{
     },
     real::{
         address,
-        descriptor::{is_blocking, is_ready, is_stream},
+        descriptor::{is_blocking, is_datagram_socket, is_ready, is_stream},
     },
     scheduler::node_clock::NodeClock,
     turns::{
         Sim,
         incident::{Faults, LOSES_WRITE},
+        nodes,
     },
     wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Rule, Site, Switch},
 };
@@ -41,7 +42,7 @@ fn note_socket_type(sim: &mut Sim, fd: i32) {
         let name = match sim.devices.kernel.socket(fd) {
             Some(socket) if sim.devices.kernel.sockets[socket].is_stream() => "TcpStream",
             Some(_) => "UdpSocket",
-            None if crate::real::descriptor::is_datagram_socket(fd) => "UnixDatagram",
+            None if is_datagram_socket(fd) => "UnixDatagram",
             None => "UnixStream",
         };
         let stack = sim.scheduler.me().origin.stack;
@@ -53,7 +54,7 @@ impl<'a> Transfer<'a> {
     /// Takes the step before the call.
     pub(super) fn begin(sim: &'a mut Sim, fd: i32, flags: i32) -> Self {
         let site = sim.before_socket_use();
-        crate::turns::nodes::uses_socket(sim);
+        nodes::uses_socket(sim);
         note_socket_type(sim, fd);
         Descriptor { sim, fd }.inherit();
         Self { sim, fd, flags, site }

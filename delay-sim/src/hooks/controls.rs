@@ -45,19 +45,7 @@ impl Sim {
             (Control::BeginWorkload, Some(host)) => Node { sim: self, host }.begin_workload(),
             (Control::HasCrashed, _) => return self.files.has_deferred_crash(),
             (Control::EndWorkload, Some(host)) => return Node { sim: self, host }.end_workload(),
-            (Control::Explore, _) => {
-                let step = self.scheduler.limits.is_narrated.then(|| self.scheduler.steps.to_string());
-                self.scheduler.facts.set(Fact::SkipsSetUp, step.unwrap_or_default());
-                self.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
-                self.scheduler.history.log.explore_from_here();
-                self.scheduler.budgets.applicable.clear();
-                if self.scheduler.follows(Rule::NodeProcesses) {
-                    self.files.record_stores(self.scheduler);
-                    self.files.disk.sync_all_hosts();
-                }
-                start::reach(self);
-                self.devices.injector.iter_mut().for_each(|it| it.end_set_up(&self.scheduler.schedule));
-            }
+            (Control::Explore, _) => end_set_up(self),
             (Control::ConditionHolds, _) => self.devices.conditions.note_condition(self.scheduler, text, true),
             (Control::ConditionIsFalse, _) => self.devices.conditions.note_condition(self.scheduler, text, false),
             (Control::WantsValues, _) => return self.scheduler.limits.log_level > 0,
@@ -106,6 +94,21 @@ impl Sim {
         }
         true
     }
+}
+
+/// The test calls `explore_from_here`.
+fn end_set_up(sim: &mut Sim) {
+    let step = sim.scheduler.limits.is_narrated.then(|| sim.scheduler.steps.to_string());
+    sim.scheduler.facts.set(Fact::SkipsSetUp, step.unwrap_or_default());
+    sim.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
+    sim.scheduler.history.log.explore_from_here();
+    sim.scheduler.budgets.applicable.clear();
+    if sim.scheduler.follows(Rule::NodeProcesses) {
+        sim.files.record_stores(sim.scheduler);
+        sim.files.disk.sync_all_hosts();
+    }
+    start::reach(sim);
+    sim.devices.injector.iter_mut().for_each(|it| it.end_set_up(&sim.scheduler.schedule));
 }
 
 fn restart_node(sim: &mut Sim, host: usize, name: &str) {

@@ -3,9 +3,8 @@
 use crate::{
     devices::{race::obstacles, sqlite::Sqlite},
     machine::frames,
-    real::output,
     scenario::{Obstacle, Text},
-    turns::Sim,
+    turns::{LOG_LEVEL, Sim},
     wire::{Act, Activity, Fact, LibraryHook, Rule, Switch},
 };
 use std::sync::atomic::Ordering::Relaxed;
@@ -13,7 +12,7 @@ use std::sync::atomic::Ordering::Relaxed;
 /// The `log_level` of this execution's limits. Every log macro asks for that, so the answer must not enter the simulator.
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_log_level() -> usize {
-    output::LOG_LEVEL.load(Relaxed).into()
+    LOG_LEVEL.load(Relaxed).into()
 }
 
 /// Adds what the running process says to the timeline, if the execution records that.
@@ -57,7 +56,9 @@ pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool
         LibraryHook::HandsOver => sim.devices.handlers.hands_over(sim.scheduler, text),
         LibraryHook::Log => {
             let (header, message) = text.split_once('\n').unwrap_or_default();
-            add_statement(sim, Act::Log, message).into_iter().for_each(|it| it.text = Text(header.to_owned()));
+            if let Some(event) = add_statement(sim, Act::Log, message) {
+                event.text = Text(header.to_owned());
+            }
         }
         LibraryHook::CallsMethod => _ = add_statement(sim, Act::Call, &format!("calls {text}")),
         LibraryHook::WantsStatements => return Sqlite::is_logged(sim.scheduler),

@@ -22,7 +22,7 @@ use descriptors::{Descriptors, FdKind};
 use epoll::Epoll;
 use links::Links;
 pub(crate) use links::{Barrier, Link};
-pub(crate) use ports::{Endpoint, address_of};
+pub(crate) use ports::{Endpoint, address_of, move_socket};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     net::{IpAddr, SocketAddr},

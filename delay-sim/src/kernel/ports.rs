@@ -131,21 +131,6 @@ impl Kernel {
         }
     }
 
-    /// Gives a `socket` of the test's host to `host`, with its connection or its backlog. The hosts share their ports.
-    pub(crate) fn move_socket(&mut self, socket: usize, host: usize) {
-        self.sockets[socket].host = host;
-        if self.sockets[socket].local.port() != 0 {
-            self.owners.add(&self.sockets[socket]);
-        }
-        self.move_backlog(socket);
-        self.tell_peer_of_host(socket);
-        // A connected UDP socket has remembered the host of its peer.
-        for other in 0..self.sockets.len() {
-            let peer = self.sockets[other].peer.filter(|_| !self.sockets[other].is_stream());
-            self.sockets[other].peer = peer.map(|peer| self.with_owner(false, peer)).or(self.sockets[other].peer);
-        }
-    }
-
     pub(super) fn is_taken(&self, socket: usize) -> bool {
         let (me, others) = (&self.sockets[socket], self.ports.get(&self.key(socket)));
         others.into_iter().flatten().any(|other| *other != socket && me.conflicts_with(&self.sockets[*other]))
@@ -231,6 +216,23 @@ impl Kernel {
             .copied()
             .filter(takes)
             .max_by_key(rank)
+    }
+}
+
+/// Gives a `socket` of the test's host to `host`, with its connection or its backlog. The hosts share their ports.
+pub(crate) fn move_socket(kernel: &mut Kernel, socket: usize, host: usize) {
+    kernel.sockets[socket].host = host;
+    if kernel.sockets[socket].local.port() != 0 {
+        kernel.owners.add(&kernel.sockets[socket]);
+    }
+    kernel.move_backlog(socket);
+    if let Some(other) = kernel.sockets[socket].other_end() {
+        kernel.sockets[other].peer = kernel.sockets[other].peer.map(|peer| Endpoint { host, ..peer });
+    }
+    // A connected UDP socket has remembered the host of its peer.
+    for other in 0..kernel.sockets.len() {
+        let peer = kernel.sockets[other].peer.filter(|_| !kernel.sockets[other].is_stream());
+        kernel.sockets[other].peer = peer.map(|peer| kernel.with_owner(false, peer)).or(kernel.sockets[other].peer);
     }
 }
 

@@ -7,10 +7,6 @@ use crate::{
     scheduler::Scheduler,
     wire::{Act, Kind, Site},
 };
-use std::sync::atomic::AtomicU8;
-
-/// A copy of the `log_level` of this execution's limits.
-pub(crate) static LOG_LEVEL: AtomicU8 = AtomicU8::new(0);
 
 /// What a narrated execution may print, and beyond that after each panic. Any other prints to no file.
 const OUTPUT_BYTES_MAX: usize = 1 << 20;

@@ -121,10 +121,11 @@ pub(crate) fn touch_closed(sim: &mut Sim, fd: i32) {
     match descriptor::identity(kernel, fd) {
         (libc::S_IFSOCK, _) => sim.touch(SOCKETS, Use::Write),
         // After the end of file, nobody is left who could still write.
-        (libc::S_IFIFO, pipe) if !sim.programs.drained_pipes.contains(&pipe) => {
-            if descriptor::flags(kernel, fd) & libc::O_ACCMODE == libc::O_RDONLY {
-                touch_pipe(sim, fd, true);
-            }
+        (libc::S_IFIFO, pipe)
+            if !sim.programs.drained_pipes.contains(&pipe)
+                && descriptor::flags(kernel, fd) & libc::O_ACCMODE == libc::O_RDONLY =>
+        {
+            touch_pipe(sim, fd, true);
         }
         (_, inode) if kernel.descriptors.get(fd).is_some_and(|it| it.lock.is_some()) => {
             Subject::File(inode).touch(sim, Use::Write);

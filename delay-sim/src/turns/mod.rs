@@ -38,7 +38,7 @@ use crate::{
         epochs::Epochs,
         files::Files,
         guard,
-        output::{self, Output},
+        output::Output,
         outside::{Outside, children},
         programs::Programs,
     },
@@ -49,12 +49,15 @@ use incident::Faults;
 use std::{
     cell::Cell,
     ptr,
-    sync::atomic::{AtomicPtr, Ordering},
+    sync::atomic::{AtomicPtr, AtomicU8, Ordering},
 };
 use workers::Threads;
 
 /// Set before any thread has a gate, and never freed.
 static STATE: AtomicPtr<State> = AtomicPtr::new(ptr::null_mut());
+
+/// A copy of the `log_level` of this execution's limits.
+pub(crate) static LOG_LEVEL: AtomicU8 = AtomicU8::new(0);
 
 thread_local! {
     /// Set while a simulated thread runs the program.
@@ -102,7 +105,7 @@ impl Sim {
         if schedule.needs_no_stacks(*limits) {
             frames::skip_walks();
         }
-        output::LOG_LEVEL.store(limits.log_level, Ordering::Relaxed);
+        LOG_LEVEL.store(limits.log_level, Ordering::Relaxed);
         let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
             memory: Memory::new(&scheduler, memory::thread_key(gate), frames::place),

@@ -3,6 +3,7 @@
 use super::Sim;
 use crate::{
     devices::hosts::Exit,
+    kernel::move_socket,
     machine::frames,
     scheduler::{
         library_threads::Tie,
@@ -43,7 +44,7 @@ pub(crate) fn give_hosts_to_servers(sim: &mut Sim) {
         kernel.shares_ports = true;
         let own = kernel.descriptors.iter().filter(|(_, it)| it.program == number);
         for socket in own.filter_map(|(fd, _)| kernel.socket(fd)).collect::<Vec<_>>() {
-            kernel.move_socket(socket, program.host);
+            move_socket(&mut kernel, socket, program.host);
         }
         drop(kernel);
         devices.outages.apply(scheduler, &mut devices.kernel, &devices.hosts);

@@ -42,7 +42,9 @@ impl Target<'_> {
         let table = &sim.devices.kernel.descriptors;
         let fds: Vec<i32> =
             table.iter().filter(|(fd, it)| it.program == program && *fd > 2).map(|(fd, _)| fd).collect();
-        fds.iter().for_each(|fd| conflicts::touch_closed(sim, *fd));
+        for fd in &fds {
+            conflicts::touch_closed(sim, *fd);
+        }
         // The numbers 0, 1 and 2 would keep the program's pipes open.
         if sim.programs.running == program {
             sim.programs.switch_to(sim.devices.kernel.table(), TEST);
@@ -144,8 +146,12 @@ fn release(sim: &mut Sim, program: usize, Resources { gates, maps, keys, .. }: &
     sim.files.record_stores(sim.scheduler);
     // SAFETY: no code of the program runs again. Its keys are deleted, so a later thread of the same donor finds none of their values.
     unsafe {
-        keys.iter().for_each(|key| _ = libc::pthread_key_delete(*key));
-        gates.iter().for_each(|gate| sim.memory.forget(gate.return_donor().unwrap_or_default()));
+        for key in keys {
+            libc::pthread_key_delete(*key);
+        }
+        for gate in gates {
+            sim.memory.forget(gate.return_donor().unwrap_or_default());
+        }
         // The program may have mapped the stack on which this code runs.
         for map in maps.iter().filter(|map| !map.contains(&stack)) {
             sim.files.mappings.unmap(map);

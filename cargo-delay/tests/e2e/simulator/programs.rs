@@ -66,7 +66,7 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
 #[test]
 fn the_chapter_on_command_line_tools_quotes_what_its_tests_print() {
     let (chapter, project) = (include_str!("../../../../docs/guide/command-line-tools.md"), project("notes"));
-    let blocks = |heading| first_block(chapter.split_once(heading).unwrap().1, "rust,ignore");
+    let blocks = |heading| first_block(chapter.split_once(heading).unwrap().1, "text");
     project.write("src/main.rs", blocks("# Command-line tools"));
     project.write("tests/notes.rs", &["## Race", "## Cut", "## Kill"].map(blocks).concat());
     explore_in(&project, "--test notes --samples 200").ends_with(100).says(&quoted_output(chapter)).says_each(&[

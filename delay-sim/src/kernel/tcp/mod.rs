@@ -88,6 +88,11 @@ impl Socket {
         self.is(State::Listening)
     }
 
+    /// The index of the socket at the other end, while this one is connected.
+    pub(super) fn other_end(&self) -> Option<usize> {
+        self.stream.as_ref().filter(|stream| stream.state == State::Connected).map(|stream| stream.other)
+    }
+
     pub(crate) fn is_fresh(&self) -> bool {
         self.is(State::Fresh)
     }
@@ -241,14 +246,6 @@ impl Kernel {
             self.sockets[waiting].host = host;
             let client = self.stream(waiting).other;
             self.sockets[client].peer = self.sockets[client].peer.map(|peer| Endpoint { host, ..peer });
-        }
-    }
-
-    /// The other end of a connected `socket` learns which host has that socket now.
-    pub(super) fn tell_peer_of_host(&mut self, socket: usize) {
-        if self.sockets[socket].is(State::Connected) {
-            let (host, other) = (self.sockets[socket].host, self.stream(socket).other);
-            self.sockets[other].peer = self.sockets[other].peer.map(|peer| Endpoint { host, ..peer });
         }
     }
 

@@ -1,6 +1,6 @@
 //! Not part of this crate: in the copies of `log` and `tracing-core`, this sends log events to the simulator.
-
-use core::fmt;
+//!
+//! Older versions of `log` have the 2015 edition, in which `use core::..` does not compile.
 
 unsafe extern "C" {
     fn delay_sim_log_level() -> usize;
@@ -19,7 +19,7 @@ pub(crate) struct Line([u8; 1024], usize);
 impl Line {
     pub(crate) fn new(level: usize, target: &str, file: Option<&str>, line: Option<u32>) -> Self {
         let mut text = Line([0; 1024], 0);
-        let _ = fmt::write(&mut text, format_args!("{} {} {}:{}\n", level, target, file.unwrap_or(""), line.unwrap_or(0)));
+        let _ = core::fmt::write(&mut text, format_args!("{} {} {}:{}\n", level, target, file.unwrap_or(""), line.unwrap_or(0)));
         text
     }
 
@@ -28,10 +28,10 @@ impl Line {
     }
 }
 
-impl fmt::Write for Line {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
+impl core::fmt::Write for Line {
+    fn write_str(&mut self, text: &str) -> core::fmt::Result {
         for character in text.chars() {
-            let room = self.0.get_mut(self.1..self.1 + character.len_utf8()).ok_or(fmt::Error)?;
+            let room = self.0.get_mut(self.1..self.1 + character.len_utf8()).ok_or(core::fmt::Error)?;
             self.1 += character.encode_utf8(room).len();
         }
         Ok(())

@@ -183,15 +183,16 @@ fn registers_waker<'f>(mut frames: impl Iterator<Item = &'f Frame>) -> bool {
     })
 }
 
+/// The function of std or of ours that the user's code calls, unless a dependency or a drop lies below that function.
+fn called_glue(frames: &[Rc<Frame>]) -> Option<&Rc<Frame>> {
+    frames.iter().take_while(|it| it.code < Code::Crate && it.code != Code::Drop).find(|it| it.code == Code::Glue)
+}
+
 impl Call {
     /// `stack` has the innermost call first.
     fn of(names: &Names, stack: &[u32]) -> Self {
         let mut frames: Vec<_> = stack.iter().map(|address| names.frame(*address)).collect();
-        // The function of std or of ours that the user's code calls, unless a dependency or a drop lies below it.
-        let glue = frames
-            .iter()
-            .take_while(|it| it.code < Code::Crate && it.code != Code::Drop)
-            .find(|it| it.code == Code::Glue);
+        let glue = called_glue(&frames);
         let is_testkit = glue.is_some_and(|glue| TESTKIT.iter().any(|path| glue.is_in(path)));
         let manager =
             glue.filter(|glue| is_testkit || glue.is_in("std::thread::") && !glue.is_in("std::thread::local"));

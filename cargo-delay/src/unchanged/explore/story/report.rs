@@ -80,7 +80,7 @@ impl Story<'_> {
         let is_brief = size == Size::Screen && !self.execution.timeline.is_empty();
         for Part { text, rank } in &self.explanation {
             let lines = if is_brief { wrapped(text) } else { vec![text.clone()] };
-            lines.iter().for_each(|line| page.push(line, *rank));
+            page.push(&lines.join("\n"), *rank);
         }
         self.push_waits(&mut page, if is_brief && is_about_hosts { 4 } else { 1 });
         let excerpt = Excerpt {

@@ -238,7 +238,7 @@ mod tests {
     fn binary_traffic_is_summed_by_fate_and_the_set_up_comes_last() {
         let mut timeline = vec![log(1, 1), Activity { act: Act::Explore, ..Activity::default() }];
         timeline.extend((0..20).map(|byte| datagram(2 + usize::from(byte % 2), byte, Fate::Lost)));
-        timeline.extend((20..30).map(|line| log(2, line)));
+        timeline.extend((20..30).map(|line| log(4, line)));
         let failing = execution(timeline);
         let rows = rows_of(&failing, &[], true);
         assert_eq!((rows.len(), rows[2].repeats.len()), (13, 19));
