@@ -16,11 +16,11 @@ use delay_formats::{
 };
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
-/// Most deviations that are listed.
+/// The maximum number of deviations that are listed.
 const DEVIATIONS_MAX: usize = 6;
 /// How much of its receipt the row of a late input shows.
 const RECEIPT_COLUMNS_MAX: usize = 48;
-/// Most tasks whose waits are listed.
+/// The maximum number of tasks whose waits are listed.
 const WAITS_MAX: usize = 3;
 /// The tasks of so many of the most important events count as involved in the failure.
 const INVOLVING_EVENTS: usize = 12;

@@ -20,7 +20,7 @@ const LINES_MAX: usize = 57;
 const HEAD_LINES: usize = 6;
 /// A report also shows all events if there are no more events than these.
 const FEW_EVENTS: usize = 20;
-/// It does not even try if there are more than these, though events in dependencies would be folded.
+/// A report never shows all events if there are more than these, even if events in dependencies would be folded.
 const EVENTS_MAX: usize = 1_000;
 
 /// The violation with the names of the schedule below it.
@@ -70,9 +70,15 @@ pub fn report_within(columns: usize, failure: &Failure, how: &str, replay: Optio
         }
     }
     let digest = Digest::of(story, columns);
-    let (lead, end) = ([digest.deviations(), size].concat(), end(&digest.sentences, digest.waits()));
-    let events = digest.schedule(room.saturating_sub(report(&[&lead, &end]).height()));
-    report(&[&head, &lead, &events, &end, &replay])
+    let lead = [digest.deviations(), size].concat();
+    let with_waits = |waits: Vec<Row>| {
+        let end = end(&digest.sentences, waits);
+        let events = digest.schedule(room.saturating_sub(report(&[&lead, &end]).height()));
+        report(&[&lead, &events, &end])
+    };
+    // The list of waiting tasks gives way if even the shortest list of events does not fit beside it.
+    let body = Some(with_waits(digest.waits())).filter(|body| body.height() <= room);
+    report(&[&head, &body.unwrap_or_else(|| with_waits(Vec::new())).rows, &replay])
 }
 
 /// The `rows` after an empty line, or nothing if there are none.

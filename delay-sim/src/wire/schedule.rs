@@ -108,8 +108,8 @@ record! {
         stop: u32,
         /// Events instead of candidates.
         is_narrated: bool,
-        /// The timeline of a narrated execution also gets the program's log events up to this level, its observations and its calls.
-        /// The levels go from 1 for errors to 5 for traces. With 0, none of these is recorded.
+        /// The most verbose log level that a narrated execution records, from 1 for `ERROR` to 5 for `TRACE`.
+        /// Any level also records `observe` values and client calls. With 0, none of these is recorded.
         log_level: u8,
         /// Also [`Fact::Branches`](super::Fact::Branches) and, without deviations, the [`Relevance`](super::Relevance) of each candidate.
         is_proving: bool,

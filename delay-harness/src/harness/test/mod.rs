@@ -457,7 +457,8 @@ impl<'b> Run<'_, 'b> {
             let at = path.and(rows.iter().rposition(|row| *row == Row::BLANK)).unwrap_or(rows.len());
             rows.splice(at..at, reason.into_iter().flat_map(|reason| [Row::BLANK, reason]));
         }
-        // The command keeps the last finding with each title, so a bug that a pin has reported too is shown once.
+        // The command keeps only the last finding with each title. If a pin has reported the same bug,
+        // reuse the pin's title, so that the bug is shown once.
         let pinned = pins.report_of(&failure.violation);
         finding.title = pinned.map_or(finding.title, |it| it.finding.title.clone());
         self.emitter.send(Event::Finding(

@@ -1,4 +1,4 @@
-//! Not part of this crate: in the copies of `log` and `tracing-core`, this sends log events to the simulator.
+//! Sends log events to the simulator. The command inserts this file into its copies of `log` and `tracing-core`, and does not compile it itself.
 //!
 //! Older versions of `log` have the 2015 edition, in which `use core::..` does not compile.
 

@@ -13,7 +13,7 @@ use std::collections::{HashMap, HashSet};
 const ROW_RANKS: usize = 3;
 
 impl Story<'_> {
-    /// A report that `is_brief` lists the changes that are kept only beside a loss.
+    /// Adds what the crash has done to the disk. If `is_brief`, the surviving changes are listed only if other changes were lost.
     pub(super) fn push_disk(&self, page: &mut Page, is_brief: bool) {
         let events = self.execution.events.iter();
         let events: Vec<&Event> =

@@ -18,7 +18,8 @@ const SURPRISES: [u32; 4] = [SURPRISE_MAX, 50, 20, 10];
 /// This many characters of a text decide about its kind.
 const KIND_CHARACTERS: usize = 48;
 
-/// Hashes of four things about a row: its kind, its kind on its host, that after the host's previous kind, and its exact text there.
+/// Four hashes that describe a row, from the least to the most specific:
+/// the kind; the host and the kind; the host, its previous kind and the kind; the host and the exact text.
 type Traits = [u64; 4];
 
 fn hash(value: impl Hash) -> u64 {

@@ -38,7 +38,7 @@ pub(super) const DIAGRAM_COLUMNS: usize = 80;
 
 /// The columns that a row needs for its time, and between its parts.
 const MARGIN_COLUMNS: usize = 18;
-/// A sentence gets at least this many columns, however long its place is.
+/// The minimum width of a row's text, however long the `file:line` beside it is.
 const SENTENCE_COLUMNS_MIN: usize = 60;
 /// The most rows in a trace or a diagram, and the most activities of each row.
 const SAVED_ROWS_MAX: usize = 150;
@@ -99,8 +99,8 @@ impl<'a> Story<'a> {
         (!crashes.is_empty()).then(|| super::listed(&crashes))
     }
 
-    /// The rows with their ranks. A report is compared with some `passing` executions. Without those the rows are for a trace or
-    /// a diagram, and have no prints, so that no trace depends on them.
+    /// The rows with their ranks. For a report, `passing` has the executions to compare with. For a trace or a diagram it is `None`,
+    /// and the rows leave out what the program has printed, so that a saved trace does not depend on the program's output.
     fn rows(&self, passing: Option<&[Execution]>) -> Vec<Row<'a>> {
         let crashes: Vec<_> = self.activities().iter().filter(|it| it.act == Act::Crash).collect();
         let (mut closed, mut last_deviation, mut last_panic, mut last_send) = (HashSet::new(), None, None, None);

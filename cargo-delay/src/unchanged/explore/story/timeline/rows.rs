@@ -95,8 +95,8 @@ pub(super) fn join<'a>(activities: &'a [Activity], mut is_shown: impl FnMut(&Act
     rows
 }
 
-/// Folds each of the `rows` into an equal one since the last turning point. Rows that `is_summed` are equal whatever their bytes
-/// and their receivers are.
+/// Merges each row into an earlier equal row, unless a turning point lies between the two.
+/// If `is_summed` returns true for a row, the comparison ignores the row's payload and receiver.
 pub(super) fn fold<'a>(
     activities: &'a [Activity],
     rows: Vec<Row<'a>>,
