@@ -22,6 +22,7 @@ macro_rules! page {
 }
 
 page!(tokio_tests, "../docs/guide/unchanged-tests.md");
+page!(flaky_tests, "../docs/guide/flaky-tests.md");
 page!(http_services, "../docs/guide/http-services.md");
 page!(races, "../docs/guide/races.md");
 page!(command_line_tools, "../docs/guide/command-line-tools.md");

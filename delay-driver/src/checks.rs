@@ -200,6 +200,7 @@ impl Account<'_> {
     fn baseline(self, row: &mut Row) {
         let survey @ Survey { first, requested, .. } = self.survey;
         self.searches(row, &survey.as_written, "", &[]);
+        row.add(Open, &survey.hash_order_doubt);
         row.add(Open, survey.sleeps_too_long.then_some(SLEEPS_TOO_LONG));
         row.add(Open, first.has(Fact::IsTooLong).then_some(TOO_LONG));
         row.add(Note, self.has_partial_baseline().then_some(PARTIAL_BASELINE));

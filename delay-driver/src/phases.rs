@@ -6,7 +6,7 @@
 use crate::{
     allowance::{self, Allowance},
     driver::Driver,
-    execution::Execution,
+    execution::{Execution, Outcome},
     incident_search, races,
     risk::{Risk, Search},
     search::{Pass, Searched, find_execution, find_failure},
@@ -14,11 +14,18 @@ use crate::{
     strategies::Sampler,
     survey::{MultiThread, Stop, Survey},
 };
+use delay_formats::numbers::count;
 use delay_sim::wire::{Fact, Schedule, Settings, Switch};
 use std::{io, mem, time::Duration};
 
 /// If this many schedules fail on several threads and none passes, the test is taken to depend on its flavor.
 const FLAVOR_SCHEDULES: u64 = 32;
+
+/// A sequential test with hash maps runs with this many seeds. They show an order that comes one time in eight with 98 % probability.
+const HASH_ORDERS: u64 = 32;
+/// By default those schedules get at most this much work, and this much time if the test computes a lot between its steps.
+const HASH_ORDER_WORK: u64 = 250_000;
+const HASH_ORDER_TIME: Duration = Duration::from_secs(1);
 
 /// A postponed test begins anew. So it is postponed only if its baselines have taken less than this.
 const REPEATED_TIME_MAX: Duration = Duration::from_secs(2);
@@ -113,11 +120,11 @@ pub(crate) fn may_use_several_threads(first: &Execution) -> bool {
 }
 
 fn as_written(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
-    // Without races or `select!`, a seed changes only hash orders and random numbers. Those are for a user who asks for a longer search.
+    // Without races or `select!`, a seed changes only hash orders and random numbers. A whole search of those needs a larger budget.
     let first = &survey.first;
     let wants_seeds = first.has(Fact::Selects) || first.has(Fact::HasRuntime) && !driver.budget.is_default();
     if !first.has(Fact::HasOrders) && !wants_seeds {
-        return Ok(());
+        return with_other_hash_orders(driver, survey);
     }
     let flavors = if may_use_several_threads(first) { 2 } else { 1 };
     let mut earlier = Vec::from_iter(survey.as_written.take());
@@ -131,6 +138,38 @@ fn as_written(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<()
         driver.check_default(&survey.default)?;
         survey.classify(driver, schedule, execution, &searched.found_after())?;
     }
+}
+
+/// Repeats the default schedule of a sequential test with further seeds, if the test has a `HashMap` or a `HashSet`.
+fn with_other_hash_orders(driver: &mut Driver, survey: &mut Survey) -> Result<(), Stop> {
+    let first = &survey.first;
+    if !first.has(Fact::DrawsHashKeys) || first.has(Fact::HasRuntime) || survey.hash_orders > 0 {
+        return Ok(());
+    }
+    let budget = driver.budget;
+    let usual = (HASH_ORDER_WORK / allowance::work(first)).min(HASH_ORDERS);
+    let wanted = budget.samples.unwrap_or(if budget.is_default() { usual } else { HASH_ORDERS });
+    let time = if budget.is_default() { HASH_ORDER_TIME } else { driver.time_for(Work::SideSearch) };
+    let (began, each) = (driver.runner.elapsed(), first.time);
+    survey.hash_orders = 1;
+    while survey.hash_orders < wanted
+        && driver.runner.elapsed().saturating_sub(began) + each < time
+        && !driver.runner.is_interrupted()
+    {
+        let seed = survey.default.seed.wrapping_add(survey.hash_orders);
+        let schedule = Schedule::new(survey.without_known_risks(&survey.default.settings), seed, Vec::new());
+        let execution = driver.run_to_end(&schedule)?;
+        survey.hash_orders += 1;
+        if driver.is_new_failure(&schedule, &execution)? {
+            driver.check_default(&survey.default)?;
+            let origin = format!("found after {}", count(survey.hash_orders, "schedule"));
+            survey.classify(driver, &schedule, &execution, &origin)?;
+        } else if let Outcome::Unknown(why) = &execution.outcome {
+            survey.hash_order_doubt = Some(format!("with another seed {why}"));
+            break;
+        }
+    }
+    Ok(())
 }
 
 fn on_several_threads(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {

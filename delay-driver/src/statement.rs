@@ -114,7 +114,8 @@ fn schedules(survey: &Survey) -> u64 {
 /// The number of all schedules, with the incidents and the first claim about races.
 fn work(account @ Account { survey, .. }: Account<'_>) -> String {
     // Without any search, the default schedule has still run.
-    let all = count(schedules(survey).max(1) + survey.races.schedules, "schedule");
+    let all =
+        count(schedules(survey).max(1) + survey.hash_orders.saturating_sub(1) + survey.races.schedules, "schedule");
     let only = if account.has_few_incidents() { "only " } else { "" };
     let total = match &survey.incidents {
         Some(it) => format!("{only}{} among {all}", count(it.samples, "incident")),
@@ -141,7 +142,10 @@ fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<Strin
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
     let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
     match bounds.min() {
-        _ if schedules(survey) == 0 && survey.first.has(Fact::HasChildren) => {}
+        _ if survey.hash_orders > 1 => {
+            clauses.push(format!("{} seeds for the order of its hash maps", survey.hash_orders))
+        }
+        _ if schedules(survey) == 0 && (survey.first.has(Fact::HasChildren) || survey.hash_orders > 0) => {}
         _ if schedules(survey) == 0 => clauses.push("there is no other order to try".to_owned()),
         _ if coverages().all(|it| it.places.is_empty()) => clauses.push("nothing raced".to_owned()),
         Some(delays @ 1..) => clauses.push(format!("exhaustive up to {} for one seed", count(delays as u64, "delay"))),

@@ -109,6 +109,10 @@ pub struct Survey {
     pub risks: Vec<Finding>,
     pub(crate) incidents: Option<Incidents>,
     pub(crate) as_written: Option<Searched>,
+    /// How many seeds a sequential test with hash maps has had, with the default one.
+    pub(crate) hash_orders: u64,
+    /// Why one of those seeds had no verdict.
+    pub(crate) hash_order_doubt: Option<String>,
     pub(crate) multi_thread: MultiThread,
     /// The searches with a late task, one for each flavor.
     pub(crate) late: Vec<Searched>,

@@ -348,3 +348,63 @@ fn sockets_have_their_own_options_and_flags() {
     drop((one, copy));
     assert_eq!(state(&connect()), (false, false, false));
 }
+
+#[test]
+fn dropping_a_runtime_waits_for_the_poll_that_blocks_in_place() {
+    for is_patient in [true, false] {
+        let runtime = Builder::new_multi_thread().worker_threads(2).build().unwrap();
+        let ((began, begins), (go, goes)) = (std::sync::mpsc::channel(), std::sync::mpsc::channel::<()>());
+        let (done, is_done) = std::sync::mpsc::channel();
+        runtime.spawn(async move {
+            task::block_in_place(|| {
+                began.send(()).unwrap();
+                _ = goes.recv();
+                thread::sleep(Duration::from_millis(5));
+            });
+            _ = done.send(());
+        });
+        begins.recv().unwrap();
+        if is_patient {
+            drop((go, runtime));
+            is_done.try_recv().unwrap();
+        } else {
+            runtime.shutdown_timeout(Duration::from_millis(1));
+            is_done.try_recv().unwrap_err();
+        }
+    }
+}
+
+#[test]
+fn a_loop_that_yields_under_its_lock_starves_nobody() {
+    let is_busy = Mutex::new(true);
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            while let guard = is_busy.lock().unwrap()
+                && *guard
+            {
+                thread::yield_now();
+            }
+        });
+        scope.spawn(|| *is_busy.lock().unwrap() = false);
+    });
+}
+
+#[test]
+fn file_times_agree_with_the_clock() {
+    use std::{fs, time::SystemTime};
+    // The kernel stamps files with a coarse clock.
+    const TICK: Duration = Duration::from_millis(20);
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("file");
+    let modified = || path.metadata().unwrap().modified().unwrap();
+    let before = SystemTime::now() - TICK;
+    fs::write(&path, "1").unwrap();
+    let after = SystemTime::now();
+    thread::sleep(2 * TICK);
+    let first = modified();
+    assert!((before..=after).contains(&first));
+    fs::write(&path, "2").unwrap();
+    assert!((after + TICK..=SystemTime::now()).contains(&modified()));
+    fs::File::open(&path).unwrap().set_modified(SystemTime::UNIX_EPOCH + TICK).unwrap();
+    assert_eq!(modified(), SystemTime::UNIX_EPOCH + TICK);
+}

@@ -21,13 +21,16 @@ use crate::{
     },
     scheduler::Wait,
     turns::Sim,
-    wire::{End, Fact},
+    wire::{End, Fact, MILLISECOND, Rule},
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
 use std::ptr;
 
 /// In the steps of a test, about the time of a short process.
 const WORK_PER_CHILD: u64 = 10_000;
+
+/// The virtual time that the start of a child takes. The time is fixed, so that a replay sees the same clock.
+const CHILD_TIME: u64 = MILLISECOND;
 
 /// Ends the execution unless the child that is about to start can be kept from changing the user's files.
 pub(super) fn guard_children(sim: &mut Sim) {
@@ -55,6 +58,10 @@ impl Sim {
         adopt_orphans();
         counter::release();
         guard_children(self);
+        if self.scheduler.follows(Rule::ChildTime) {
+            let time = CHILD_TIME.min(self.scheduler.time_to_next_timer());
+            self.scheduler.clock.pass(time);
+        }
         self.outside.child_start = Some(Mark::new(self.scheduler.clock.now()));
         let (test, result) = (libc::getpid(), processors::on_all(call));
         if libc::getpid() != test {

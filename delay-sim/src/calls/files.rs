@@ -51,14 +51,23 @@ impl Name<'_> {
             self.touch_changed(name);
         }
         self.sim.crash_point(Before::FileCall);
-        self.sim.files.open_file(
+        let fd = self.sim.files.open_file(
             self.sim.scheduler,
             &mut self.sim.devices.kernel,
             &mut self.sim.devices.fault_points,
             name,
             flags,
             || openat64::real(directory, path, flags, mode),
-        )
+        );
+        if fd >= 0
+            && flags & libc::O_CREAT != 0
+            && let Some(date) = self.sim.epochs.file_date(self.sim.scheduler)
+        {
+            let is_empty = || flags & (libc::O_TRUNC | libc::O_EXCL) != 0 || descriptor::status(fd).st_size == 0;
+            let file = descriptor::identity(&self.sim.devices.kernel, fd).1;
+            self.sim.epochs.file_times.note_creation(file, date, is_empty);
+        }
+        fd
     }
 
     /// With programs, the step of a call touches only one name. This adds a further `name` that the call may change.
@@ -243,6 +252,9 @@ impl Descriptor<'_> {
     fn write_file(&mut self, write: Write<'_>, call: impl FnOnce(usize) -> isize) -> isize {
         let fd = self.fd;
         self.sim.before_file_change(|| descriptor_path(fd));
+        if let Some(date) = self.sim.epochs.file_date(self.sim.scheduler) {
+            self.sim.epochs.file_times.note_write(descriptor::identity(&self.sim.devices.kernel, fd).1, date);
+        }
         let flags = |sim: &Sim| write.flags | descriptor::flags(&sim.devices.kernel, fd);
         let is_synchronous = self.sim.devices.outages.disk_latency().is_some() && flags(self.sim) & libc::O_DSYNC != 0;
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
@@ -456,7 +468,9 @@ wrap! {
             Some(0) => descriptor_path(directory),
             Some(_) => resolve((directory, path)),
         });
-        statx::real(directory, path, flags, mask, status)
+        let result = statx::real(directory, path, flags, mask, status);
+        if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) { sim.epochs.file_times.translate(&mut *status, date); }
+        result
     }
 
     fn rename(sim, from: *const c_char, to: *const c_char) -> i32 as Rename {

@@ -98,6 +98,8 @@ impl Descriptor<'_> {
                 } else {
                     touch_pipe(self.sim, fd, true);
                 }
+                // A real child at the other end may exit before this write.
+                self.sim.devices.children.may_race_with_child(self.sim.scheduler);
                 let bytes = bytes();
                 let write = |rest: &[u8]| at_once(fd, || libc::write(fd, rest.as_ptr().cast(), rest.len()));
                 let result = self.write_all(0, bytes.len(), |_, written| write(&bytes[written..]));

@@ -32,7 +32,14 @@ impl Word<'_> {
         let clock =
             if operation & libc::FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { libc::CLOCK_REALTIME };
         let deadline = match operation & libc::FUTEX_CMD_MASK {
-            libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => return sim.wake(self.address, value as usize) as c_long,
+            libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
+                let woken = sim.wake(self.address, value as usize);
+                // A retry loop that yields while it holds a lock would take the lock again before the waiter runs.
+                if woken > 0 && sim.scheduler.has_yielded_often() && sim.scheduler.follows(Rule::FairWakes) {
+                    sim.give_way();
+                }
+                return woken as c_long;
+            }
             libc::FUTEX_WAIT => time.as_ref().map(|time| deadline_after(sim.scheduler, nanoseconds(time))),
             libc::FUTEX_WAIT_BITSET => {
                 time.as_ref().map(|time| sim.epochs.deadline(NodeClock::of(sim.scheduler), clock, time))

@@ -78,6 +78,9 @@ wrap! {
 
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
         if flags & libc::GRND_INSECURE == 0 && sim.draws_real_bytes() { return getrandom::real(buffer, length, flags); }
+        if flags & libc::GRND_INSECURE != 0 && frames::site().own != 0 && sim.programs.child().is_none() {
+            sim.scheduler.facts.learn(Fact::DrawsHashKeys, "");
+        }
         fill(sim, buffer, length)
     }
 

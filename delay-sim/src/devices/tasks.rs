@@ -3,7 +3,7 @@
 use super::workers::Workers;
 use crate::{
     history::BODY,
-    scheduler::{Poll, Process, Scheduler},
+    scheduler::{Poll, Process, Scheduler, Wait},
     wire::{End, Fact, Rule, Site, Switch},
 };
 use std::collections::{BTreeMap, btree_map::Entry};
@@ -98,15 +98,19 @@ impl Tasks {
         let runtime = scheduler.me().polled_by.take().unwrap_or(0);
         scheduler.me().polled_at = scheduler.steps;
         self.workers.free_worker(scheduler, runtime);
+        if let Some(left) = scheduler.me().left_runtime.take().filter(|_| scheduler.follows(Rule::PollsInPlace)) {
+            scheduler.wake(usize::MAX, |wait| *wait == Wait::Worker(left));
+        }
         if scheduler.me().job.is_some() {
             scheduler.give_way();
         }
     }
 
-    /// The rest of this poll needs no worker, and does not hold up the shutdown of its runtime.
+    /// The rest of this poll needs no worker. The runtime can shut down meanwhile, but its threads end only after the poll.
     /// There is a `site` if tokio forgets to wake the tasks that have yielded.
     pub(crate) fn leave_worker(&mut self, scheduler: &mut Scheduler, site: Option<Site>) {
         if let Some(runtime @ 1..) = scheduler.me().polled_by.as_mut().map(std::mem::take) {
+            scheduler.me().left_runtime = Some(runtime);
             self.workers.free_worker(scheduler, runtime);
             if let Some(site) = site {
                 self.workers.may_keep_yielded(scheduler, runtime, site);

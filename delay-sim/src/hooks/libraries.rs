@@ -4,14 +4,16 @@ use crate::{
     devices::{race::obstacles, sqlite::Sqlite},
     machine::frames,
     scenario::{Obstacle, Text},
-    turns::{LOG_LEVEL, Sim},
+    turns::{LOG_FILTER, LOG_LEVEL, Sim},
     wire::{Act, Activity, Fact, LibraryHook, Rule, Switch},
 };
 use std::sync::atomic::Ordering::Relaxed;
 
 /// The `log_level` of this execution's limits. Every log macro asks for that, so the answer must not enter the simulator.
+/// `filter` is the address of the logger's static that the caller reads next, or 0.
 #[unsafe(no_mangle)]
-extern "C" fn delay_sim_log_level() -> usize {
+extern "C" fn delay_sim_log_level(filter: usize) -> usize {
+    LOG_FILTER.store(filter, Relaxed);
     LOG_LEVEL.load(Relaxed).into()
 }
 

@@ -3,7 +3,7 @@
 use crate::{
     devices::{Devices, guards::FailurePlace},
     machine::frames,
-    scheduler::{Poll, Wait, programs::task_id},
+    scheduler::{Poll, Process, Wait, programs::task_id},
     turns::Sim,
     wire::{End, Fact, Kind, Limits, MILLISECOND, Rule, Switch, hook},
 };
@@ -91,8 +91,21 @@ impl MultiThreadRuntime<'_> {
                 }
                 self.sim.memory.acquire_all();
             }
+            hook::Pool::WorkerEnds if scheduler.follows(Rule::PollsInPlace) => self.await_polls_in_place(),
+            hook::Pool::WorkerEnds => {}
         }
         true
+    }
+
+    /// On tokio, a poll that has called `block_in_place` keeps a thread of the runtime alive. Here an ending worker stands in for that
+    /// thread, so that tokio's own code decides how long the shutdown waits.
+    fn await_polls_in_place(&mut self) {
+        let runtime = self.address;
+        let is_in_place = |it: &Process| it.left_runtime == Some(runtime) && it.polled_by.is_some() && !it.has_crashed;
+        while self.sim.scheduler.processes.iter().any(is_in_place) {
+            self.sim.block(Wait::Worker(runtime), None);
+            self.sim.memory.acquire_all();
+        }
     }
 
     /// The polls that are under way get a moment to end. But one that blocks may be waiting for the drop of another task, which

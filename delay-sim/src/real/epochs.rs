@@ -3,12 +3,13 @@
 //! That depends on the seed, because `fastrand` and `tempfile` take their seeds from the clock. A server outlives an execution, so
 //! a test with a named server gets the real date instead.
 
+use super::file_times::FileTimes;
 use crate::{
     access::Access,
     history::facts::Facts,
     machine::real_time::{self, SECOND, nanoseconds},
-    scheduler::node_clock::NodeClock,
-    wire::{Fact, Pace, Schedule},
+    scheduler::{Scheduler, node_clock::NodeClock},
+    wire::{Fact, Pace, Rule, Schedule},
 };
 use libc::timespec;
 
@@ -22,6 +23,7 @@ pub(crate) struct Epochs {
     uptime: u64,
     /// They come from the real date, and differ in each execution.
     are_fresh: bool,
+    pub(crate) file_times: FileTimes,
 }
 
 pub(crate) fn is_date(clock: i32) -> bool {
@@ -30,12 +32,18 @@ pub(crate) fn is_date(clock: i32) -> bool {
 
 impl Epochs {
     pub(crate) fn new(Schedule { settings, seed, .. }: &Schedule, access: &Access) -> Self {
+        let file_times = FileTimes::new();
         if !access.open.is_empty() {
             let date = real_time::read(libc::CLOCK_REALTIME).unwrap_or(DATE * SECOND);
-            return Self { date, uptime: (UPTIME + date % (DATE / 4)) * SECOND, are_fresh: true };
+            return Self { date, uptime: (UPTIME + date % (DATE / 4)) * SECOND, are_fresh: true, file_times };
         }
         let date = settings.date.map_or(DATE + seed % 86_400, |date| date + seed % 3_600);
-        Self { date: date.saturating_mul(SECOND), uptime: (UPTIME + seed % 86_400) * SECOND, are_fresh: false }
+        Self {
+            date: date.saturating_mul(SECOND),
+            uptime: (UPTIME + seed % 86_400) * SECOND,
+            are_fresh: false,
+            file_times,
+        }
     }
 
     /// The program asks for random bytes. Returns whether the kernel is to provide those, instead of the seed. They are fresh
@@ -53,6 +61,12 @@ impl Epochs {
     /// What `clock` shows on a `node` at a virtual `time`.
     pub(crate) fn shown(&self, node: NodeClock, clock: i32, time: u64) -> u64 {
         self.origin(node, clock) + node.reading(time)
+    }
+
+    /// The date for a file that the running process changes now, or `None` if files keep their real times.
+    pub(crate) fn file_date(&self, scheduler: &Scheduler) -> Option<u64> {
+        (!self.are_fresh && scheduler.follows(Rule::FileTimes))
+            .then(|| self.shown(NodeClock::of(scheduler), libc::CLOCK_REALTIME, scheduler.clock.now()))
     }
 
     /// The virtual time at which `clock` shows `time` on a `node`.

@@ -11,6 +11,7 @@ pub(crate) mod assembly;
 pub(crate) mod descriptor;
 pub(crate) mod driver;
 pub(crate) mod epochs;
+pub(crate) mod file_times;
 pub(crate) mod files;
 pub(crate) mod guard;
 pub(crate) mod output;

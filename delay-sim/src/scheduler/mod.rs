@@ -105,6 +105,8 @@ pub(crate) struct Process {
     pub(crate) job: Option<Poll>,
     /// The runtime of a task that is in the middle of a poll; 0 after `block_in_place`. Only the multi-threaded runtime sets it.
     pub(crate) polled_by: Option<usize>,
+    /// The runtime whose worker the present poll has left through `block_in_place`.
+    pub(crate) left_runtime: Option<usize>,
     /// The step at which its last poll began or ended.
     pub(crate) polled_at: u32,
 
@@ -337,6 +339,11 @@ impl Scheduler {
             self.wake(usize::MAX, |wait| *wait == Wait::Idle);
         }
         self.enqueue(self.current, if yields > YIELDS_MAX { Turn::Delayed } else { Turn::Last });
+    }
+
+    /// Whether the running process has yielded so often since its last wait that it counts as spinning.
+    pub(crate) fn has_yielded_often(&self) -> bool {
+        self.processes[self.current].yields > YIELDS_MAX
     }
 
     pub(crate) fn block(&mut self, wait: Wait, deadline: Option<u64>) {

@@ -49,7 +49,7 @@ use incident::Faults;
 use std::{
     cell::Cell,
     ptr,
-    sync::atomic::{AtomicPtr, AtomicU8, Ordering},
+    sync::atomic::{AtomicPtr, AtomicU8, AtomicUsize, Ordering},
 };
 use workers::Threads;
 
@@ -58,6 +58,9 @@ static STATE: AtomicPtr<State> = AtomicPtr::new(ptr::null_mut());
 
 /// A copy of the `log_level` of this execution's limits.
 pub(crate) static LOG_LEVEL: AtomicU8 = AtomicU8::new(0);
+
+/// The address of the static that the latest log line has read to see whether it is enabled, or 0.
+pub(crate) static LOG_FILTER: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
     /// Set while a simulated thread runs the program.

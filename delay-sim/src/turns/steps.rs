@@ -1,12 +1,13 @@
 //! The step before an operation, at which other processes may run first.
 
-use super::{Sim, conflicts::Subject};
+use super::{LOG_FILTER, Sim, conflicts::Subject};
 use crate::{
     history::races::{Touch, Use},
     machine::frames::{self, Call},
     real::driver,
-    wire::{Code, End, FILES, Fact, Kind, SOCKETS, Site},
+    wire::{Code, End, FILES, Fact, Kind, Rule, SOCKETS, Site},
 };
+use std::sync::atomic::Ordering::Relaxed;
 
 impl Sim {
     /// The step before a call that concerns a child. A child can use any file or pipe.
@@ -141,7 +142,8 @@ fn follow_site(sim: &mut Sim, kind: Kind, site: Site, address: usize) {
     if site.own == 0 || kind == Kind::Count {
         return;
     }
-    if sim.devices.guards.follows_calls() {
+    let is_log_line = || address != 0 && address == LOG_FILTER.load(Relaxed) && sim.scheduler.follows(Rule::LogFilters);
+    if sim.devices.guards.follows_calls() && !is_log_line() {
         if site.own != sim.scheduler.me().site.own
             && let Some(stack) = frames::stack_hash()
         {

@@ -16,6 +16,8 @@ named! {
         Selects = "selects",
         /// It has asked for random numbers, other than the keys of std's hash maps.
         Draws = "draws",
+        /// The test's own code has led to the keys of std's hash maps being drawn.
+        DrawsHashKeys = "draws-hash-keys",
         /// The test has a named server and has asked for random bytes, which then differ in every execution.
         DrawsFresh = "draws-fresh",
         /// The program has asked for random bytes, other than the keys of std's hash maps.

@@ -102,6 +102,8 @@ pub enum Pool {
     DropsTasks,
     /// The shutdown is about to stop the drivers.
     StopsDrivers,
+    /// A worker's thread has finished its part of the shutdown.
+    WorkerEnds,
 }
 
 /// A `usize` is the address of a `Sleep`.

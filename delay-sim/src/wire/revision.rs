@@ -110,6 +110,16 @@ pub enum Rule {
     /// A node fails as a process does, a program that listens becomes a node, and a set-up's writes count as synced. In older traces
     /// `exit` ends the whole test, a crash stops a library's threads, and the loss of a directory takes other nodes' files along.
     NodeProcesses,
+    /// Each real child process takes a millisecond of virtual time. In older traces a quick child takes none.
+    ChildTime,
+    /// The times of a file that was just changed are those of the test's clock. In older traces they are the real ones.
+    FileTimes,
+    /// A thread that has yielded very often lets the waiter that it wakes run first. In older traces it can starve that waiter.
+    FairWakes,
+    /// The threads of a runtime end only after its polls that have called `block_in_place`. In older traces they end at once.
+    PollsInPlace,
+    /// A logger's check of its level does not show that a task has gone on after a timeout. In older traces it does.
+    LogFilters,
 }
 
 impl Rule {
@@ -145,7 +155,16 @@ impl Rule {
             | Self::SimulatedWakers
             | Self::FreedMemory
             | Self::SpinLocks => 6,
-            Self::Placeholders | Self::ThreadReuse | Self::Programs | Self::NodeProcesses | Self::PresentWording => 7,
+            Self::Placeholders
+            | Self::ThreadReuse
+            | Self::Programs
+            | Self::NodeProcesses
+            | Self::ChildTime
+            | Self::FileTimes
+            | Self::FairWakes
+            | Self::PollsInPlace
+            | Self::LogFilters
+            | Self::PresentWording => 7,
         }
     }
 }

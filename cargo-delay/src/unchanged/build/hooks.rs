@@ -66,6 +66,15 @@ pub(crate) fn schedule(runtime: usize, task: crate::runtime::task::Id, has_slot:
     unsafe { delay_sim_schedule(runtime, number(task), run, Box::into_raw(Box::new(poll)) as usize, has_slot) }
 }
 
+/// Lives for as long as a thread is a worker of the runtime at this address.
+pub(crate) struct Working(pub(crate) usize);
+
+impl Drop for Working {
+    fn drop(&mut self) {
+        tell!(self.0, Pool::WorkerEnds);
+    }
+}
+
 pub(crate) fn worker_index() -> Option<usize> {
     // SAFETY: it has no preconditions.
     Some(unsafe { delay_sim_worker_index() }).filter(|index| *index != usize::MAX)

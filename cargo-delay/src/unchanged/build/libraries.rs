@@ -172,7 +172,7 @@ const LIBRARIES: &[Library] = &[
             (
                 "lib.rs",
                 At::Body("pub fn max_level()"),
-                "if __delay::events::level() > 0 { return __delay::log::max_level(); }",
+                "if __delay::events::level_before(&MAX_LOG_LEVEL_FILTER) > 0 { return __delay::log::max_level(); }",
             ),
             (
                 "lib.rs",
@@ -190,8 +190,9 @@ const LIBRARIES: &[Library] = &[
             (
                 "metadata.rs",
                 At::Body("pub fn current() -> Self"),
-                "if crate::__delay::events::level() > 0 { return Self::TRACE; }",
+                "if crate::__delay::events::level_before(&MAX_LEVEL) > 0 { return Self::TRACE; }",
             ),
+            ("dispatcher.rs", At::Body("pub fn has_been_set()"), "crate::__delay::events::level_before(&EXISTS);"),
             (
                 "callsite.rs",
                 At::Body("pub fn interest(&'static self)"),

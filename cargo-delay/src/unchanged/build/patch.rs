@@ -114,7 +114,8 @@ pub(super) const TOKIO: &[Hook] = &[
         WORKER,
         At::Body("fn run(worker: "),
         "let runtime = &*worker.handle as *const Handle as usize; \
-         if crate::__delay::must_lend_thread(runtime) { return crate::__delay::lend_thread(runtime, move || run(worker)); }",
+         if crate::__delay::must_lend_thread(runtime) { return crate::__delay::lend_thread(runtime, move || run(worker)); } \
+         let _working = crate::__delay::Working(runtime);",
     ),
     (
         "runtime/blocking/pool.rs",

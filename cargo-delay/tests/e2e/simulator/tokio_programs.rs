@@ -18,6 +18,17 @@ fn what_passes_on_tokio_passes_in_the_simulator() {
 }
 
 #[test]
+fn flakes_of_pipes_and_hash_orders_are_reproduced() {
+    explore("40", "flakes::").ends_with(100).says_each(&[
+        "panic in main: the child is gone",
+        "panic in main: the set has another order",
+        "why: the test passes with another order of its `HashMap`s",
+        "40 schedules; sequential; 40 seeds for the order of its hash maps",
+        "2 passed",
+    ]);
+}
+
+#[test]
 fn each_kind_of_bug_is_found() {
     explore("2000", "bugs::").ends_with(100).says(&[
         "panic in main: overbooked",

@@ -6,7 +6,7 @@ use std::{fs, sync::LazyLock};
 /// Depends on `delay-tokio`, so it needs no flag.
 pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
-    let modules = "mod bugs; mod clusters; mod conditions; mod correct; mod disk; mod guide; mod histories; mod links; \
+    let modules = "mod bugs; mod clusters; mod conditions; mod correct; mod disk; mod flakes; mod guide; mod histories; mod links; \
                    mod nodes; mod special;";
     let testkit = format!("path = '{}/testkit', features = ['linearizability']", env!("CARGO_MANIFEST_DIR"));
     let project =
@@ -18,6 +18,7 @@ pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     project.write("src/conditions.rs", include_str!("../../unchanged/conditions.rs"));
     project.write("src/correct.rs", include_str!("../../unchanged/correct.rs"));
     project.write("src/disk.rs", include_str!("../../unchanged/disk.rs"));
+    project.write("src/flakes.rs", include_str!("../../unchanged/flakes.rs"));
     let chapter = include_str!("../../../../docs/guide/storage.md");
     let example = chapter.split("```").nth(1).unwrap().split_once('\n').unwrap().1;
     project.write("src/guide.rs", &example.replace("delay_testkit::", "tokio::delay::"));

@@ -3,14 +3,22 @@
 //! Older versions of `log` have the 2015 edition, in which `use core::..` does not compile.
 
 unsafe extern "C" {
-    fn delay_sim_log_level() -> usize;
+    fn delay_sim_log_level(filter: usize) -> usize;
 }
 
 /// The most detailed level that this execution records, from 1 for errors to 5 for traces. Searches get 0.
 #[inline]
 pub(crate) fn level() -> usize {
-    // SAFETY: the call has no arguments.
-    unsafe { delay_sim_log_level() }
+    // SAFETY: the call takes no pointer.
+    unsafe { delay_sim_log_level(0) }
+}
+
+/// The same level, for a caller that is about to read the logger's own `filter`. That read is inlined into the user's code,
+/// so only this call tells the simulator that the read belongs to a log line.
+#[inline]
+pub(crate) fn level_before<T>(filter: &'static T) -> usize {
+    // SAFETY: the simulator only compares the address.
+    unsafe { delay_sim_log_level(filter as *const T as usize) }
 }
 
 /// The beginning of an event's text. Both libraries also work without an allocator.
