@@ -142,9 +142,7 @@ fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<Strin
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
     let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
     match bounds.min() {
-        _ if survey.hash_orders > 1 => {
-            clauses.push(format!("{} seeds for the order of its hash maps", survey.hash_orders))
-        }
+        _ if survey.hash_orders > 1 => clauses.push(format!("{} hash seeds", survey.hash_orders)),
         _ if schedules(survey) == 0 && (survey.first.has(Fact::HasChildren) || survey.hash_orders > 0) => {}
         _ if schedules(survey) == 0 => clauses.push("there is no other order to try".to_owned()),
         _ if coverages().all(|it| it.places.is_empty()) => clauses.push("nothing raced".to_owned()),

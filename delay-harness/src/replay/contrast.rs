@@ -4,8 +4,7 @@ use delay_core::live::event::Event;
 use delay_formats::event::Action;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the tasks of a passing execution have sent, received and announced.
-#[derive(Default)]
+/// What the tasks of a passing execution have sent, received and announced. The set is empty if there is no such execution.
 pub(super) struct Usual(BTreeSet<(String, Action)>);
 
 fn is_statement(Event { action, .. }: &Event) -> bool {
@@ -19,7 +18,7 @@ impl Usual {
 
     /// Whether an `event` is a message or an announcement that the passing execution does not have in that task.
     pub(super) fn lacks(&self, event: &Event) -> bool {
-        is_statement(event) && !self.0.contains(&(event.process.clone(), event.action.clone()))
+        is_statement(event) && !self.0.is_empty() && !self.0.contains(&(event.process.clone(), event.action.clone()))
     }
 
     /// The indices of the unusual `events` that have last changed something. For each task and kind of event, that is the first event

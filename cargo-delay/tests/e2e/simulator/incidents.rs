@@ -63,8 +63,7 @@ fn check_the_report_of_a_script(project: &Project) {
 
 fn check_prints_and_dead_tasks(project: &Project) {
     let found = run(project, "", "test outlives_its_server --samples 1", None).ends_with(100).stderr;
-    let timeline =
-        ["sends <00 07> (made by incidents::outlives_its_server) to server", "# ms server prints `accepted 7` src/"];
+    let timeline = ["sends the number 7 to server", "# ms server prints `accepted 7` src/"];
     has_in_order(&found, &["when the time ran out: main", timeline[0], timeline[1], "-- server crashes"]);
     assert!(!found.contains("waits in TcpListener::accept"), "{found}");
     assert!(!fs::read_to_string(trace("outlives_its_server")).unwrap().contains("accepted"));
@@ -172,10 +171,10 @@ fn an_incident_is_told_with_its_messages_and_its_pin_follows_edits() {
     let found = run(&project, "", "test pinned_ --samples 1000", None).ends_with(100).stderr;
     has_in_order(
         &found,
-        &["incident: # ms -- a partition", "b (lost)", "b sends <00 00>", "passes without the partition"],
+        &["incident: # ms -- a partition", "b (lost)", "b sends the number 0", "passes without the partition"],
     );
-    let [request, to] = ["the test sends <00*3 07> (made by ", " to a on connection #"];
-    let parts = ["a dropped message or connection of a", request, to, "(the write fails)", request, to, "<00 02>"];
+    let [request, to] = ["the test sends the number 7", " to a on connection #"];
+    let parts = ["a dropped message or connection of a", request, to, "(the write fails)", request, to, "the number 2"];
     has_in_order(&found, &parts);
     for test in ["pinned_retry", "pinned_read"] {
         run(&project, "", "pin", Some(test)).ends_with(0);

@@ -123,7 +123,7 @@ fn a_pin_in_the_words_of_an_earlier_release_has_not_changed() {
     let revision = format!(" revision={}", delay_sim::wire::REVISION);
     assert!(text.contains(&revision) && text.contains("spawns thread 1"), "{text}");
     fs::write(&pin, text.replace("spawns thread 1", "starts a thread")).unwrap();
-    project.delay(&["pin", "--check"]).ends_with(100).says(&["Changed"]);
+    project.delay(&["pin", "--check"]).ends_with(100).says(&["it fails again, with other steps"]);
     fs::write(&pin, text.replace("spawns thread 1", "starts a thread").replace(&revision, "")).unwrap();
     project.delay(&["pin", "--check"]).ends_with(0);
 }

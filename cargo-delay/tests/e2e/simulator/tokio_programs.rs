@@ -23,7 +23,7 @@ fn flakes_of_pipes_and_hash_orders_are_reproduced() {
         "panic in main: the child is gone",
         "panic in main: the set has another order",
         "why: the test passes with another order of its `HashMap`s",
-        "40 schedules; sequential; 40 seeds for the order of its hash maps",
+        "40 schedules; sequential; 40 hash seeds",
         "2 passed",
     ]);
 }

@@ -237,3 +237,26 @@ async fn with_logs() {
     crash_once(7001).await;
     assert_eq!(STARTS.load(SeqCst), 1);
 }
+
+/// The `Sleep` only guards against a hang, and the log lines before the assertion are disabled.
+#[tokio::test]
+async fn logs_after_a_guard() {
+    use std::{future::poll_fn, pin::pin, task::Poll, time::Duration};
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    std::thread::spawn(move || std::io::Write::write_all(&mut listener.accept()?.0, b"!"));
+    let mut guard = pin!(tokio::time::sleep(Duration::from_secs(1)));
+    let mut work = pin!(async {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
+        tokio::io::AsyncReadExt::read_u8(&mut stream).await.is_ok()
+    });
+    let is_answered = poll_fn(|cx| match work.as_mut().poll(cx) {
+        Poll::Pending => guard.as_mut().poll(cx).map(|()| false),
+        ready => ready,
+    })
+    .await;
+    log::trace!("answered");
+    tracing::trace!("answered");
+    assert!(is_answered);
+}
