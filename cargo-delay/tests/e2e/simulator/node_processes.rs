@@ -54,6 +54,8 @@ fn nodes_exit_panic_and_restart_as_processes_do() {
     replay.env("RUST_LOG", "all=debug");
     project.outcome(replay).says(&["DEBUG a detail"]);
 
-    explore_in(&project, "--test all --samples 100 --strict logs_after_a_guard").ends_with(0).says(&["set aside"]);
+    explore_in(&project, "--test all --samples 100 --deny slow-tasks,cancellation logs_after_a_guard")
+        .ends_with(0)
+        .says(&["set aside"]);
     explore_in(&project, "--test guide --samples 100").ends_with(100).says(&quoted_output(chapter));
 }
