@@ -18,7 +18,7 @@ use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 /// The maximum number of deviations that are listed.
 const DEVIATIONS_MAX: usize = 6;
-/// How much of its receipt the row of a late input shows.
+/// The row about a message that was received late shows at most this many characters of that event.
 const RECEIPT_COLUMNS_MAX: usize = 48;
 /// The maximum number of tasks whose waits are listed.
 const WAITS_MAX: usize = 3;

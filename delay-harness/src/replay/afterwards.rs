@@ -56,7 +56,7 @@ pub(super) fn consequences(
 ) -> Vec<Event> {
     let first = events.partition_point(|event| event.step <= step);
     let mut shown: BTreeSet<usize> = results_of_faults(events, first).take(CONSEQUENCES_MAX).collect();
-    // A message that is under way may complete the damage.
+    // The bug may show only when a message that is still in flight arrives.
     let mut seen: BTreeSet<_> = events[..first].iter().map(|it| (&it.process, &it.action)).collect();
     let is_news = |at: &usize| {
         events[*at].action.verb.is_receipt()

@@ -61,7 +61,7 @@ pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
     ends.into_iter().flat_map(|end| hops_to(events, end)).collect()
 }
 
-/// The task whose step has failed, or has closed the last way back.
+/// The task that has failed. For a liveness failure, the task after whose step the program can no longer recover.
 pub(super) fn failing_task<'e>(events: &'e [Event], violation: &Violation) -> Option<&'e str> {
     hops(events, violation).first().map(|hop| events[hop.from].process.as_str())
 }

@@ -108,7 +108,7 @@ impl Descriptor<'_> {
                 }
                 return self.sim.delivered(answer(result));
             }
-            // A server's discarded output makes no descriptor ready, so its cluster can still keep a start.
+            // Discarded output makes no descriptor ready, so incidents can still be forked from a copy of the started cluster.
             libc::S_IFCHR if descriptor::status(fd).st_rdev == libc::makedev(1, 3) => {
                 return libc::writev(fd, parts, count);
             }

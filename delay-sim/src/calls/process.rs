@@ -20,8 +20,10 @@ fn ends_node(code: i32) -> bool {
 }
 
 fn exit_node(sim: &mut Sim, code: i32) -> ! {
-    // std lets only one thread ever call `exit`, and stops all later ones. A static holds the address of that thread's `errno`.
-    // SAFETY: the ranges can be read, a word that has changed since the start can be written, and no other thread runs.
+    // std lets only one thread call `exit`, and parks all later callers. It remembers that thread by storing the address of the
+    // thread's `errno` in a private static. Find that static by its value and clear it, so that another node can exit too.
+    // SAFETY: the executable's writable segments are mapped. A word that holds this address was written at run time, so its page
+    // is still writable. No other thread is running.
     unsafe {
         let me = libc::__errno_location().addr();
         let words = frames::statics().into_iter().flat_map(|it| (it.start.next_multiple_of(8)..it.end - 7).step_by(8));

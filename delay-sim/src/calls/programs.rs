@@ -139,7 +139,7 @@ fn wait(sim: &mut Sim, process: i32, options: i32) -> Option<Result<Option<usize
             }
             sim.memory.acquire_all();
             sim.programs.all[child].is_reaped = options & libc::WNOWAIT == 0;
-            // tokio reaps a child whose handle was dropped, and tells nobody.
+            // tokio itself waits for a child whose handle was dropped, and discards the exit status. Only other waits count as reading it.
             if frames::calling_code() != Some(Code::Runtime) || sim.scheduler.me().task != 0 {
                 sim.devices.hosts.unread_exits.remove(&child);
             }

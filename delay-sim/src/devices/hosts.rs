@@ -224,7 +224,7 @@ impl Hosts {
         scheduler.wake(1, |wait| *wait == Wait::Crash(host));
     }
 
-    /// Stops `host`, which neither crashes nor starts again until the test restarts it.
+    /// The node `host` has exited. The node stays down, and gets no crash faults, until the test restarts it.
     pub(crate) fn exit(&mut self, scheduler: &mut Scheduler, host: usize) {
         stop(scheduler, host);
         self.finished.insert(host);

@@ -1,4 +1,4 @@
-//! The threads that libraries start on a node within the test's own process.
+//! Decides whether a background thread of a dependency stops when the node that has started it crashes.
 //!
 //! A real node has its own copy of a library's global thread, such as a timer thread or a pool. Nodes in one process share a single
 //! copy, which the first node happens to start. The crash of that node must not stop the thread for the others. Nothing marks a

@@ -102,7 +102,7 @@ pub enum Pool {
     DropsTasks,
     /// The shutdown is about to stop the drivers.
     StopsDrivers,
-    /// A worker's thread has finished its part of the shutdown.
+    /// A worker thread is about to exit, which happens when its runtime shuts down.
     WorkerEnds,
 }
 

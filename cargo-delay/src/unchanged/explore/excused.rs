@@ -10,7 +10,7 @@ use delay_sim::{scenario::REQUESTS, wire::Schedule};
 use std::io;
 
 impl Session {
-    /// Names the task that has used up the steps of an incident, and saves a trace of that incident.
+    /// Reports a `schedule` that has hit `--max-steps`: saves its trace, and names the task that has taken the most steps.
     pub(super) fn explain_cut(&mut self, schedule: &Schedule) -> io::Result<()> {
         self.driver.runner.renew_deadline();
         let execution = self.driver.narrate(schedule)?;

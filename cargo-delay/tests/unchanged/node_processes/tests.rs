@@ -46,7 +46,7 @@ async fn crash_once(port: u16) {
 async fn crash_binary(mode: &'static str) {
     Node::share_loopback();
     Node::start("a", move || {
-        // tokio reaps a child whose handle is gone, which is no look at its status.
+        // tokio itself waits for a child whose handle was dropped. That must not count as the test reading the exit status.
         drop(tokio::process::Command::new(SERVER).args(["7001", mode]).spawn().unwrap());
         async {}
     });

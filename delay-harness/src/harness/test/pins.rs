@@ -31,7 +31,7 @@ pub(super) struct Pins {
     pub(super) accepted: usize,
     /// The failures that they lead to.
     violations: Vec<Violation>,
-    /// The findings that they have reported.
+    /// The findings that the pins have reported.
     reported: Vec<Reported>,
     /// Each pin that was tried.
     tried: Vec<TriedPin>,
@@ -49,7 +49,7 @@ pub(super) struct Reported {
 }
 
 impl Reported {
-    /// Whether the schedule of the pin is at least as simple as that of another `failure`.
+    /// Whether the pin's schedule has fewer deviations than that of `failure`, or as many and no more steps.
     pub(super) fn is_simpler_than(&self, failure: &Failure) -> bool {
         self.complexity <= complexity(failure)
     }

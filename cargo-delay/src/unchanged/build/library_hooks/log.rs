@@ -1,4 +1,4 @@
-//! Not part of this crate: in the copy of `log`, a recording execution gets this logger in front of the program's own.
+//! A logger that records events for a report, and passes them on to the program's logger. The command inserts this file into its copy of `log`.
 
 use super::events::{Line, level};
 use crate::{Log, Metadata, Ordering, Record};

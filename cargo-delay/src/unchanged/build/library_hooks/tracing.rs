@@ -1,4 +1,4 @@
-//! Not part of this crate: in the copy of `tracing-core`, this records events whether or not a subscriber wants them.
+//! Records events for a report, even if no subscriber wants them. The command inserts this file into its copy of `tracing-core`.
 
 use super::events::{Line, level};
 use crate::{Event, Level, Metadata, field};

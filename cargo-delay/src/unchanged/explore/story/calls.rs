@@ -200,7 +200,7 @@ impl Call {
         // The methods of `Path` that look at files are glue, and the calls below them are private to std.
         let of_path =
             glue.filter(|glue| glue.is_in("std::path::")).map(|glue| (Callee::Resource, short_name(&glue.symbol)));
-        // A call of std's compiled code, such as `Child::wait`, has no frame of a primitive.
+        // For a call such as `Child::wait`, the stack shows no lock, channel or atomic. Name the std function that the user has called.
         let of_std = glue.filter(|glue| glue.is_in("std::")).map(|glue| short_name(&glue.symbol));
         let has_glue = glue.is_some();
         let logs = is_in_log_macro(frames.first(), glue);

@@ -11,7 +11,7 @@ use std::{
     hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash},
 };
 
-/// The surprise of a row that no passing execution has in any form.
+/// A row's *surprise* is a score for how much it differs from the passing executions. This is the score of a row that none of them has.
 pub(super) const SURPRISE_MAX: u32 = 100;
 /// The surprise of a row whose trait with this index is the first one that a passing execution lacks.
 const SURPRISES: [u32; 4] = [SURPRISE_MAX, 50, 20, 10];

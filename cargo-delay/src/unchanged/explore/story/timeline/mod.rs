@@ -124,7 +124,7 @@ impl<'a> Story<'a> {
                 prints && !is_copy && Header::of(it).is_some_and(|header| filter.shows(&header))
             }
             Act::Observe | Act::Call => prints,
-            // The list of the incident has told of latency and the rest of the environment.
+            // The list of faults above the timeline already shows latency and other settings of the environment.
             Act::Outage if sums && (it.host, it.peer) == (0, 0) => false,
             Act::Print if has_logs && self.stack_of(it).any(|frame| frame.code == Code::Logging) => false,
             Act::Panic => {
