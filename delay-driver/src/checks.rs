@@ -17,6 +17,7 @@ use crate::{
 use Remark::{Claim, Detail, Note, Open};
 use delay_formats::numbers::{count, grouped};
 use delay_sim::wire::{Fact, Fault, Switch, executable::IS_KEPT_REAL};
+use std::time::Duration;
 
 /// A cluster that runs out of time with fewer incidents than this is `OPEN`.
 const INCIDENTS_MIN: u64 = 20;
@@ -35,6 +36,7 @@ const NO_INCIDENTS: &str = "no random incident ran, because the clock of a real 
                             follow its outages; end such work before the first `Node` starts";
 const NODES_WITHOUT_FAULTS: &str = "its nodes had no random faults; allow some with `faults` or --faults";
 const CHILDREN: &str = "child processes ran for real, so the races inside them were not explored";
+const REAL_DATE: &str = "the test had the real date, because it passes only with the date that its child processes see";
 const FILES_STAY: &str =
     "its changes outside TMPDIR and the workspace were not reset, so a race to create those files can be missed";
 const OTHER_ALLOCATOR: &str = "heap memory was not checked, because the test has an allocator of its own; \
@@ -173,7 +175,10 @@ impl Account<'_> {
                 row.add(Detail, races.claims.iter().chain(&races.lines));
                 row.add(Open, &races.doubts);
             }
-            Check::Children => row.add(Note, self.real_children()),
+            Check::Children => {
+                row.add(Note, self.real_children());
+                row.add(Detail, requested.has(Switch::RealDate).then_some(REAL_DATE));
+            }
             Check::Conditions => {
                 let is_exhausted = survey.searches().all(|searched| searched.sampler.is_exhausted());
                 let option = format!(" (see {})", driver.budget.limiting_option());
@@ -309,14 +314,28 @@ impl Account<'_> {
     ) {
         // A schedule without a verdict matters only where its failure would have failed the run.
         let can_fail_the_run = risks.is_empty() || risks.iter().any(|risk| self.survey.is_denied(*risk));
-        let (needs_baseline, option) = (!self.has_partial_baseline(), self.driver.budget.limiting_option());
+        let needs_baseline = !self.has_partial_baseline();
         for Searched { sampler, unknown, .. } in searches {
             let missing = missing_baseline(sampler.coverage(), needs_baseline);
-            let missing = missing.map(|missing| format!("{condition}{missing} (see {option})"));
+            let missing = missing.map(|missing| format!("{condition}{missing}{}", self.baseline_remedy()));
             row.add(if needs_baseline { Open } else { Detail }, missing);
             let causes = unknown.iter().map(|why| format!("{condition}under some schedules {why}"));
             row.add(if can_fail_the_run { Open } else { Detail }, causes);
             row.add(Note, (!unknown.is_empty()).then_some(NO_VERDICT));
+        }
+    }
+
+    /// The end of a sentence about an incomplete baseline: the flag that has limited the search, with a time that should be enough.
+    fn baseline_remedy(self) -> String {
+        let option = self.driver.budget.limiting_option();
+        let missing: Duration = self.survey.searches().map(Searched::time_for_untried_places).sum();
+        // The estimate is doubled, because schedules vary in length and some of them reveal further places.
+        let seconds = (2 * (self.driver.budget.spent + self.driver.runner.elapsed() + missing)).as_secs() + 1;
+        let time = if seconds < 120 { format!("{seconds}s") } else { format!("{}m", seconds.div_ceil(60)) };
+        match option {
+            "--budget" if !missing.is_zero() => format!("; try --budget {time}"),
+            "--run-budget" if !missing.is_zero() => format!("; raise --run-budget, or run it with --budget {time}"),
+            _ => format!(" (see {option})"),
         }
     }
 

@@ -83,6 +83,13 @@ impl Searched {
         self.time / self.schedules().max(1) as u32 * executions < left
     }
 
+    /// How long one schedule of the usual length for each untried place of the baseline would take.
+    pub(crate) fn time_for_untried_places(&self) -> Duration {
+        let coverage = self.sampler.coverage();
+        let untried = if coverage.has_baseline() { 0 } else { coverage.untried().count() as u32 };
+        self.time / self.schedules().max(1) as u32 * untried
+    }
+
     /// Whether the baseline is incomplete, and the overtime for baselines has room for one more schedule.
     fn may_overrun(&self, driver: &Driver) -> bool {
         let coverage = self.sampler.coverage();

@@ -187,6 +187,14 @@ impl Survey {
                 survey.requested = survey.requested.with(Switch::NoQuarantine);
                 continue;
             }
+            let may_compare_dates = first.has(Fact::ReadsDate) && first.has(Fact::HasChildren);
+            if fails_by_itself && may_compare_dates && !survey.requested.has(Switch::RealDate) {
+                let limits = driver.budget.limits(driver.baseline_time_left());
+                if driver.execute(&default.with(Switch::RealDate), limits)?.passes() {
+                    survey.requested = survey.requested.with(Switch::RealDate);
+                    continue;
+                }
+            }
             // A task that panics for want of an outside server must not fail the run.
             let lacks_server = first.has(Fact::Unreachable) && survey.is_denied(Risk::TaskPanics);
             if first.unjoined_panic().is_none() && !reads_freed_memory || lacks_server {

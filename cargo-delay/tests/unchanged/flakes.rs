@@ -1,10 +1,13 @@
-//! Tests that have a child process or a hash map, and no race between threads.
+//! Tests whose results depend on a child process, a hash map or the simulator itself, and not on a race between threads.
 
 use std::{
     collections::HashSet,
-    io::Write,
+    io::{Read, Write},
+    net::TcpListener,
     process::{Command, Stdio},
-    time::{Duration, Instant},
+    sync::{Arc, Barrier, mpsc},
+    thread,
+    time::{Duration, Instant, UNIX_EPOCH},
 };
 
 #[test]
@@ -22,6 +25,52 @@ fn children_take_time() {
         Command::new("true").status().unwrap();
     }
     assert!(start.elapsed() >= Duration::from_millis(3));
+}
+
+#[test]
+fn a_child_calls_a_server_of_the_test() {
+    const BYTES: usize = 300_000;
+    let listener = TcpListener::bind("0.0.0.0:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let server = thread::spawn(move || {
+        let (mut stream, mut request) = (listener.accept().unwrap().0, vec![1; BYTES]);
+        stream.read_exact(&mut request).unwrap();
+        stream.write_all(&request).unwrap();
+    });
+    // Another loopback address is refused, although the test listens on all addresses.
+    let script = format!("! : </dev/tcp/127.0.0.2/{port} && exec 3<>/dev/tcp/127.0.0.1/{port} && head -c {BYTES} /dev/zero >&3 && cat <&3");
+    assert!(Command::new("bash").args(["-c", &script]).output().unwrap().stdout == [0; BYTES]);
+    server.join().unwrap();
+}
+
+#[test]
+fn a_child_has_the_date_of_the_test() {
+    let before = UNIX_EPOCH.elapsed().unwrap().as_secs();
+    let output = Command::new("date").arg("+%s").output().unwrap().stdout;
+    let date: u64 = String::from_utf8(output).unwrap().trim().parse().unwrap();
+    assert!((before.saturating_sub(1)..=UNIX_EPOCH.elapsed().unwrap().as_secs()).contains(&date));
+}
+
+#[test]
+fn the_port_is_taken() {
+    let _listener = TcpListener::bind(std::env::var("TAKEN_ADDRESS").unwrap_or("127.0.0.1:0".to_owned())).unwrap();
+    Command::new("true").status().unwrap();
+}
+
+#[test]
+fn the_metrics_differ() {
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).build().unwrap();
+    let barrier = Arc::new(Barrier::new(3));
+    for _ in 0..2 {
+        let (barrier, (began, begins)) = (barrier.clone(), mpsc::channel());
+        runtime.spawn(async move { (began.send(()), barrier.wait()) });
+        begins.recv().unwrap();
+    }
+    // Both workers are blocked, so the third task waits in a queue that the simulator replaces.
+    runtime.spawn(async {});
+    let queued = runtime.metrics().global_queue_depth();
+    barrier.wait();
+    assert_eq!(queued, 1);
 }
 
 #[test]

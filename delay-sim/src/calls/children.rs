@@ -54,6 +54,7 @@ impl Sim {
         if self.devices.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
             self.end(End::WantsRealPorts, "");
         }
+        self.outside.open_ports(self.scheduler, self.devices);
         let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());
         adopt_orphans();
         counter::release();

@@ -15,7 +15,7 @@ use crate::{
         guard,
     },
     turns::{Sim, conflicts::touch_file, incident::Faults},
-    wire::Rule,
+    wire::{Fact, Rule},
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
 use std::{
@@ -469,7 +469,9 @@ wrap! {
             Some(_) => resolve((directory, path)),
         });
         let result = statx::real(directory, path, flags, mask, status);
-        if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) { sim.epochs.file_times.translate(&mut *status, date); }
+        if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) && sim.epochs.file_times.translate(&mut *status, date) {
+            sim.scheduler.facts.learn(Fact::ReadsFileTimes, "");
+        }
         result
     }
 

@@ -45,6 +45,11 @@ impl Sim {
         self.before(call, Kind::Read, 0);
         // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
         let site = call.site;
+        if is_date(clock) && site.own != 0 {
+            self.scheduler.facts.learn(Fact::ReadsDate, "");
+        } else if site.is_direct() {
+            self.scheduler.facts.learn(Fact::MeasuresTime, "");
+        }
         let is_always_slow = self.scheduler.is_incident && self.scheduler.follows(Rule::IncidentsWithoutStacks);
         let is_slow = is_always_slow || site.is_direct() || self.scheduler.is_rereading();
         self.scheduler.clock.pass(if is_slow { 1000 } else { 0 });
@@ -108,7 +113,8 @@ wrap! {
         0
     }
 
-    fn sched_getaffinity(_sim, process: i32, bytes: usize, set: *mut libc::cpu_set_t) -> i32 {
+    fn sched_getaffinity(sim, process: i32, bytes: usize, set: *mut libc::cpu_set_t) -> i32 {
+        if frames::site().is_direct() { sim.scheduler.facts.learn(Fact::CountsProcessors, ""); }
         set.cast::<u8>().write_bytes(0, bytes);
         set.cast::<u8>().write_bytes((1 << PROCESSORS) - 1, bytes.min(1));
         0

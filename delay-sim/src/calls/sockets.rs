@@ -1,5 +1,5 @@
 //! The calls that set up TCP and UDP sockets, led to the simulated kernel. Unix sockets within the test are the real ones.
-//! Only `real/outside/links.rs` lets traffic leave the test.
+//! Only `real/outside/` lets traffic leave the test.
 
 use super::{confined, descriptors::Descriptor};
 use crate::{
@@ -244,11 +244,11 @@ wrap! {
             return result;
         };
         nodes::uses_socket(sim);
-let result = sim.bind(socket, to);
-if result.is_ok() && !sim.devices.kernel.sockets[socket].is_stream() && address::read(to).is_some_and(|it| it.port() != 0) {
-    nodes::serves(sim);
-}
-answer(result.map(|()| 0))
+        let result = sim.bind(socket, to);
+        if result.is_ok() && !sim.devices.kernel.sockets[socket].is_stream() && address::read(to).is_some_and(|it| it.port() != 0) {
+            nodes::serves(sim);
+        }
+        answer(result.map(|()| 0))
     }
 
     fn listen(sim, fd: i32, backlog: i32) -> i32 {
@@ -258,12 +258,16 @@ answer(result.map(|()| 0))
             return listen::real(fd, backlog);
         };
         let result = sim.devices.kernel.now(sim.scheduler).listen(socket, backlog);
-answer(result.inspect(|()| nodes::serves(sim)).map(|()| 0))
+        if result.is_ok() {
+            sim.outside.has_new_listener(sim.scheduler, sim.devices);
+            nodes::serves(sim);
+        }
+        answer(result.map(|()| 0))
     }
 
     fn connect(sim, fd: i32, to: *const sockaddr, size: u32) -> i32 as Connect {
         let site = sim.before_socket_use();
-nodes::uses_socket(sim);
+        nodes::uses_socket(sim);
         let Some(socket) = Descriptor { sim, fd }.addressed(to) else { return Descriptor { sim, fd }.connect_to_real(to, size) };
         answer(Descriptor { sim, fd }.connect(socket, to, size, site).map(|()| 0))
     } else {

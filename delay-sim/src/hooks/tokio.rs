@@ -237,6 +237,7 @@ impl Sim {
                     self.body_returns();
                 }
             }
+            hook::Runtime::IsMeasured => scheduler.facts.learn(Fact::ReadsMetrics, ""),
             hook::Runtime::WillPause if scheduler.facts.has(Fact::IsConverted) => {
                 scheduler.facts.learn(Fact::PausesTime, "");
                 self.end(End::Exit, "")

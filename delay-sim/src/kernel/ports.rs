@@ -34,7 +34,7 @@ impl Endpoint {
 }
 
 impl Socket {
-    fn takes(&self, ip: IpAddr) -> bool {
+    pub(crate) fn takes(&self, ip: IpAddr) -> bool {
         match self.local.ip() {
             IpAddr::V4(Ipv4Addr::UNSPECIFIED) => ip.is_ipv4(),
             IpAddr::V6(Ipv6Addr::UNSPECIFIED) => ip.is_ipv6() || !self.is_v6_only(),

@@ -1,7 +1,7 @@
 //! What the test's clocks show at the start of an execution.
 //!
 //! That depends on the seed, because `fastrand` and `tempfile` take their seeds from the clock. A server outlives an execution, so
-//! a test with a named server gets the real date instead.
+//! a test with a named server gets the real date instead. So does a test that compares its date with a child's ([`Switch::RealDate`]).
 
 use super::file_times::FileTimes;
 use crate::{
@@ -9,7 +9,7 @@ use crate::{
     history::facts::Facts,
     machine::real_time::{self, SECOND, nanoseconds},
     scheduler::{Scheduler, node_clock::NodeClock},
-    wire::{Fact, Pace, Rule, Schedule},
+    wire::{Fact, Pace, Rule, Schedule, Switch},
 };
 use libc::timespec;
 
@@ -21,7 +21,9 @@ const UPTIME: u64 = 10_000_000;
 pub(crate) struct Epochs {
     date: u64,
     uptime: u64,
-    /// They come from the real date, and differ in each execution.
+    /// The date follows the real one.
+    has_real_date: bool,
+    /// The uptime and the random bytes also differ in each execution.
     are_fresh: bool,
     pub(crate) file_times: FileTimes,
 }
@@ -32,22 +34,19 @@ pub(crate) fn is_date(clock: i32) -> bool {
 
 impl Epochs {
     pub(crate) fn new(Schedule { settings, seed, .. }: &Schedule, access: &Access) -> Self {
-        let file_times = FileTimes::new();
-        if !access.open.is_empty() {
-            let date = real_time::read(libc::CLOCK_REALTIME).unwrap_or(DATE * SECOND);
-            return Self { date, uptime: (UPTIME + date % (DATE / 4)) * SECOND, are_fresh: true, file_times };
-        }
-        let date = settings.date.map_or(DATE + seed % 86_400, |date| date + seed % 3_600);
-        Self {
-            date: date.saturating_mul(SECOND),
-            uptime: (UPTIME + seed % 86_400) * SECOND,
-            are_fresh: false,
-            file_times,
-        }
+        let are_fresh = !access.open.is_empty();
+        let has_real_date = are_fresh || settings.has(Switch::RealDate);
+        let date = if has_real_date {
+            real_time::read(libc::CLOCK_REALTIME).unwrap_or(DATE * SECOND)
+        } else {
+            settings.date.map_or(DATE + seed % 86_400, |date| date + seed % 3_600).saturating_mul(SECOND)
+        };
+        let uptime = (UPTIME + if are_fresh { date % (DATE / 4) } else { seed % 86_400 }) * SECOND;
+        Self { date, uptime, has_real_date, are_fresh, file_times: FileTimes::new() }
     }
 
     /// The program asks for random bytes. Returns whether the kernel is to provide those, instead of the seed. They are fresh
-    /// whenever the date is, so that the names which a test makes up on its server differ.
+    /// in a test with a server, so that the names which a test makes up on its server differ.
     pub(crate) fn draws_fresh_bytes(&self, facts: &mut Facts) -> bool {
         facts.learn(if self.are_fresh { Fact::DrawsFresh } else { Fact::Draws }, "");
         self.are_fresh
@@ -65,7 +64,7 @@ impl Epochs {
 
     /// The date for a file that the running process changes now, or `None` if files keep their real times.
     pub(crate) fn file_date(&self, scheduler: &Scheduler) -> Option<u64> {
-        (!self.are_fresh && scheduler.follows(Rule::FileTimes))
+        (!self.has_real_date && scheduler.follows(Rule::FileTimes))
             .then(|| self.shown(NodeClock::of(scheduler), libc::CLOCK_REALTIME, scheduler.clock.now()))
     }
 
@@ -80,10 +79,10 @@ impl Epochs {
         self.deadline(node, clock, time)
     }
 
-    /// The program reads `clock` at the virtual time `now`. A fresh date moves so that it is never behind the server's. With a
+    /// The program reads `clock` at the virtual time `now`. A real date moves so that it is never behind the machine's. With a
     /// real `pace`, it is not ahead either.
     pub(crate) fn follow_real_date(&mut self, clock: i32, now: u64, pace: Pace) {
-        if self.are_fresh && is_date(clock) {
+        if self.has_real_date && is_date(clock) {
             let real = real_time::read(clock).unwrap_or(0).saturating_sub(now);
             self.date = if pace == Pace::Virtual { self.date.max(real) } else { real };
         }

@@ -62,10 +62,11 @@ impl FileTimes {
     }
 
     /// Replaces the recent stamps in `status`. A change that was not noted, such as one by a child process, gets the present `date`.
-    pub(crate) fn translate(&mut self, status: &mut libc::statx, date: u64) {
+    /// Returns whether the file has recent stamps.
+    pub(crate) fn translate(&mut self, status: &mut libc::statx, date: u64) -> bool {
         let recent = self.start..real_date() + SECOND;
         if !recent.contains(&nanoseconds(status.stx_ctime)) {
-            return;
+            return false;
         }
         let file = (libc::makedev(status.stx_dev_major, status.stx_dev_minor), status.stx_ino);
         let (times, stamp) = (self.times(file, date), nanoseconds(status.stx_mtime));
@@ -80,5 +81,6 @@ impl FileTimes {
                 (time.tv_sec, time.tv_nsec) = ((shown / SECOND) as i64, (shown % SECOND) as u32);
             }
         }
+        true
     }
 }

@@ -20,10 +20,12 @@ named! {
         FreedMemory = "freed-memory",
         /// The program connects to an allowed address that is not open yet. The text is that address.
         WantsServer = "wants-server",
-        /// The program starts a child process, which may be meant to listen on a port that is free only in the simulation.
+        /// The program starts a child process, which may be meant to use a port that is free only in the simulation.
         WantsRealPorts = "wants-real-ports",
         /// A simulated program needs something that only a real process has. The text says what, and names the program.
         WantsRealChildren = "wants-real-children",
+        /// The program listens beside a real child process, and another process has that port. The text says which port.
+        PortIsTaken = "port-is-taken",
         /// A named server takes no connection. The text is the address and the error.
         ServerIsDown = "server-is-down",
         /// A call, such as the start of a child, needs real files and not the stand-ins of a rehearsal.

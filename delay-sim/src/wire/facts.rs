@@ -22,6 +22,16 @@ named! {
         DrawsFresh = "draws-fresh",
         /// The program has asked for random bytes, other than the keys of std's hash maps.
         DrawsRandom = "draws-random",
+        /// The workspace's code has read the date, itself or through a dependency.
+        ReadsDate = "reads-date",
+        /// The workspace's code has itself read the monotonic clock.
+        MeasuresTime = "measures-time",
+        /// The program has read the metadata of a file that has changed during the execution.
+        ReadsFileTimes = "reads-file-times",
+        /// The program has asked for the metrics of a tokio runtime.
+        ReadsMetrics = "reads-metrics",
+        /// The workspace's code has itself asked for the number of processors.
+        CountsProcessors = "counts-processors",
         /// Two tasks or threads were ready at once.
         HasOrders = "has-orders",
         /// The test leaves its flavor to the default.
@@ -30,14 +40,14 @@ named! {
         PausesTime = "pauses-time",
         /// With their names, each before a tab.
         HasNodes = "has-nodes",
-/// A program that listens has become a node, although the test has not started that program through `Node::start`.
-HasServerNodes = "has-server-nodes",
-/// A node has exited with an error, and the test has not read the status.
-NodeExits = "node-exits",
-/// A thread that a library has started on a node has left that node. The fast build cannot tell such threads from others.
-OutlivesNode = "outlives-node",
-/// Two nodes have written to one file. The text is the name of the first such file.
-NodesShareFile = "nodes-share-file",
+        /// A program that listens has become a node, although the test has not started that program through `Node::start`.
+        HasServerNodes = "has-server-nodes",
+        /// A node has exited with an error, and the test has not read the status.
+        NodeExits = "node-exits",
+        /// A thread that a library has started on a node has left that node. The fast build cannot tell such threads from others.
+        OutlivesNode = "outlives-node",
+        /// Two nodes have written to one file. The text is the name of the first such file.
+        NodesShareFile = "nodes-share-file",
         /// The names of the hosts, each with a tab after it. Only an execution with a timeline says this.
         Hosts = "hosts",
         /// For each stack of a narrated execution that uses a socket: its number, a space, std's type for that socket, and a tab.

@@ -80,6 +80,8 @@ pub enum Runtime {
     WillPause,
     /// The clock is paused, perhaps by `start_paused`.
     IsPaused,
+    /// The program calls `Handle::metrics`.
+    IsMeasured,
 }
 
 /// The workers of a multi-threaded runtime.

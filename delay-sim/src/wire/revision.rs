@@ -120,6 +120,8 @@ pub enum Rule {
     PollsInPlace,
     /// A logger's check of its level does not show that a task has gone on after a timeout. In older traces it does.
     LogFilters,
+    /// A real child process can connect to the test's listeners. In older traces the child's connection is refused.
+    InboundConnections,
 }
 
 impl Rule {
@@ -164,6 +166,7 @@ impl Rule {
             | Self::FairWakes
             | Self::PollsInPlace
             | Self::LogFilters
+            | Self::InboundConnections
             | Self::PresentWording => 7,
         }
     }

@@ -96,6 +96,8 @@ named! {
         NoPoison = "no-poison",
         /// Freed memory goes back to the allocator at once, for a test that relies on the addresses that the allocator returns.
         NoQuarantine = "no-quarantine",
+        /// The test gets the real date, for a test that passes only if its date is that of a real child process.
+        RealDate = "real-date",
     }
 }
 

@@ -38,6 +38,8 @@ const BUDGET: Feature = Feature { sign: "coop::", loss: "the risk `yields` is no
 const WORKER_COUNT: Feature =
     Feature { sign: "num_workers", loss: "more tasks may run at once than `num_workers` says" };
 const WORKER_INDEX: Feature = Feature { sign: "pub fn worker_index(", loss: "`worker_index` returns `None` in tasks" };
+const METRICS: Feature =
+    Feature { sign: "pub fn metrics(", loss: "an `OPEN` result does not name the runtime's metrics as a cause" };
 const LOCAL_RUNTIME: Feature =
     Feature { sign: "pub struct LocalRuntime", loss: "the `block_on` of a `LocalRuntime` is not followed" };
 const POLL_HOOKS: Feature =
@@ -150,6 +152,11 @@ pub(super) const TOKIO: &[Hook] = &[
         "runtime/mod.rs",
         At::If(WORKER_INDEX, "context::worker_index()", &At::After("context::worker_index()")),
         ".or_else(crate::__delay::worker_index)",
+    ),
+    (
+        "runtime/handle.rs",
+        At::If(METRICS, "pub fn metrics(", &At::Body("pub fn metrics(")),
+        "crate::__delay::tell!(Runtime::IsMeasured);",
     ),
     // In a few versions other workers can steal from the LIFO slot.
     (WORKER, At::Count("lifo_slot: Option<"), "const OWN_SLOTS: usize = "),

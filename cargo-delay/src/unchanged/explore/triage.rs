@@ -31,6 +31,32 @@ const SLEEPS_MAX: Duration = Duration::from_mins(5);
 
 const DISPOSABLE_PATHS: &str = "a schedule can end at any moment, so list only paths whose contents you can lose (see \"Your files\" in the guide)";
 
+/// What a test can notice of the simulator. The likeliest causes of a failure come first.
+const DIFFERENCES: [(Fact, &str); 9] = [
+    (Fact::ReadsMetrics, "reads tokio's metrics"),
+    (Fact::CountsProcessors, "counts the processors"),
+    (Fact::ReadsDate, "reads the date"),
+    (Fact::MeasuresTime, "measures time"),
+    (Fact::ReadsFileTimes, "may read the time of a new file"),
+    (Fact::UsesTime, "sleeps or has a timeout"),
+    (Fact::HasChildren, "starts a child process"),
+    (Fact::UsesNetwork, "uses sockets"),
+    (Fact::Draws, "draws random numbers"),
+];
+
+/// A result names at most this many of the [`DIFFERENCES`].
+const DIFFERENCES_MAX: usize = 3;
+
+/// Says what the test has done in its `first` execution that works differently in the simulator.
+fn differences(first: &Execution) -> String {
+    let found = DIFFERENCES.iter().filter(|(fact, _)| first.has(*fact)).map(|(_, text)| *text);
+    match found.take(DIFFERENCES_MAX).collect::<Vec<_>>()[..] {
+        [] => "the simulator also changes addresses, thread ids, stacks and the paths of temporary files".to_owned(),
+        [only] => format!("the test {only}, which the simulator changes"),
+        [ref others @ .., last] => format!("the test {} and {last}, which the simulator changes", others.join(", ")),
+    }
+}
+
 /// Says how a `plain` run has ended, beside the `first` simulated one.
 fn describe(plain: &Plain, first: &Execution) -> String {
     match plain {
@@ -121,7 +147,8 @@ impl Session {
             return self.minimise_and_fail(default, first, "found in the first schedule; others pass");
         }
         match &first.outcome {
-            Outcome::Unknown(why) if first.has(Fact::HasNodes) => {
+            // A plain run would fail for the taken port, which is no fault of the test.
+            Outcome::Unknown(why) if first.has(Fact::HasNodes) || first.end == End::PortIsTaken => {
                 return Ok(self.inconclusive(&format!("not explored: {why}")));
             }
             // It is written for the simulator.
@@ -167,6 +194,9 @@ impl Session {
             }
             (Outcome::Unknown(why), _) => why.clone(),
             (_, Some(address)) => format!("it needs {address}, which is not part of the test"),
+            (_, None) if plain == Plain::Passes => {
+                format!("no simulated schedule passes ({}); {}", self.title(default)?, differences(first))
+            }
             (_, None) => format!("no simulated schedule passes ({})", self.title(default)?),
         };
         self.conclude_triage(default, first, longer.clone(), &plain, &format!("not explored: {why}; {plainly}"))

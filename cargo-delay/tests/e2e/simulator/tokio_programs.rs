@@ -4,7 +4,7 @@ use crate::support::{
     project::Project,
     unchanged::{SERVICE, explore, package},
 };
-use std::fs;
+use std::{fs, net::TcpListener};
 
 #[test]
 fn what_passes_on_tokio_passes_in_the_simulator() {
@@ -19,12 +19,18 @@ fn what_passes_on_tokio_passes_in_the_simulator() {
 
 #[test]
 fn flakes_of_pipes_and_hash_orders_are_reproduced() {
-    explore("40", "flakes::").ends_with(100).says_each(&[
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = taken.local_addr().unwrap().to_string();
+    let mut command = SERVICE.command(&["test", "--test-threads", "1", "--samples", "40", "flakes::"]);
+    command.env("TAKEN_ADDRESS", &address);
+    SERVICE.outcome(command).ends_with(100).says_each(&[
+        &format!("it listens on {address} beside a real child process"),
+        "reads tokio's metrics, which the simulator changes",
         "panic in main: the child is gone",
         "panic in main: the set has another order",
         "why: the test passes with another order of its `HashMap`s",
         "40 schedules; sequential; 40 hash seeds",
-        "2 passed",
+        "4 passed",
     ]);
 }
 

@@ -12,6 +12,7 @@
 mod abandoned;
 mod activity;
 pub(crate) mod children;
+mod inbound;
 mod leftovers;
 mod links;
 
@@ -29,10 +30,11 @@ use crate::{
         real_time::{self, Mark},
     },
     scheduler::{Scheduler, Wait},
-    wire::{End, Fact, Limits, MILLISECOND, Pace},
+    wire::{End, Fact, Limits, MILLISECOND, Pace, Rule},
 };
 use activity::ServerActivity;
 use children::is_wait_over;
+use inbound::Inbound;
 use links::Link;
 use std::{collections::BTreeSet, mem, time::Duration};
 
@@ -74,6 +76,7 @@ pub(crate) struct Outside {
     pub(crate) links: Vec<Link>,
     /// The sessions that have databases to drop (`leftovers.rs`), each with its index among the links.
     kept_sessions: Vec<(usize, Link)>,
+    inbound: Inbound,
     pub(crate) quiet_epolls: QuietEpolls,
     activity: ServerActivity,
     pub(crate) has_started_child: bool,
@@ -416,6 +419,10 @@ impl Outside {
         }
         drop(present);
         self.settle_children();
+        while self.inbound.relay(scheduler, kernel, self.activity.has_children) {
+            self.silence = Duration::ZERO;
+            self.settle_children();
+        }
         let awaited = scheduler.waits().flat_map(|wait| if let Wait::Io(fds) = wait { &fds[..] } else { &[] });
         let is_quiet = self.quiet_epolls.are_quiet(scheduler, kernel, awaited);
         let woken = scheduler.wake(usize::MAX, |wait| match wait {
@@ -427,6 +434,23 @@ impl Outside {
         });
         set_errno(errno);
         woken > 0
+    }
+
+    /// Lets real children reach the test's listeners. Ends the execution if a port cannot be opened.
+    pub(crate) fn open_ports(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+        if scheduler.follows(Rule::InboundConnections)
+            && let Err((end, text)) = self.inbound.open_ports(&devices.kernel, self.access.has_real_ports)
+        {
+            self.end(scheduler, devices, end, &text);
+        }
+    }
+
+    /// The test has begun to listen, so a child that is running may connect before or after that.
+    pub(crate) fn has_new_listener(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+        if self.activity.has_children {
+            devices.children.may_race_with_child(scheduler);
+            self.open_ports(scheduler, devices);
+        }
     }
 
     pub(crate) fn has_new_child(&mut self) {

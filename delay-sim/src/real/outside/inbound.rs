@@ -1,0 +1,195 @@
+//! Lets a real child process call the test's own TCP servers, such as a mock server.
+//!
+//! While such a child runs, each simulated listener on loopback has a real listener on the same port. The simulator accepts the
+//! child's connections there, and copies the bytes to and from a simulated client socket. Bytes move only when the children have
+//! settled, so the test sees the same steps in every execution.
+//!
+//! Invariant: a real listener is bound to a loopback address, also if the test listens on all addresses.
+
+use crate::{
+    devices::kernel::KernelDevice,
+    kernel::{Answer, Endpoint, Kernel, Socket},
+    machine::real_time,
+    scheduler::Scheduler,
+    wire::End,
+};
+use std::{
+    io::{self, ErrorKind, Read as _, Write as _},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
+    time::Duration,
+};
+
+const READ_BYTES: usize = 64 << 10;
+
+/// How long to wait for a fixed port. Another test of the same run releases the port after each of its schedules.
+const PORT_PATIENCE: Duration = Duration::from_secs(1);
+
+/// The real listener for one address of a simulated listener.
+struct Port {
+    listener: usize,
+    address: SocketAddr,
+    real: TcpListener,
+}
+
+/// A child's connection, and the simulated client socket that stands for the child.
+struct Caller {
+    real: TcpStream,
+    socket: usize,
+    to_test: Vec<u8>,
+    to_child: Vec<u8>,
+    child_has_ended: bool,
+    test_has_ended: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Inbound {
+    ports: Vec<Port>,
+    callers: Vec<Caller>,
+}
+
+/// The loopback addresses at which a simulated `listener` takes connections.
+fn loopback_addresses(listener: &Socket) -> impl Iterator<Item = SocketAddr> {
+    let own = Some(listener.local.ip()).filter(IpAddr::is_loopback);
+    let all = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()].into_iter();
+    let ips = own.into_iter().chain(all.filter(move |ip| own.is_none() && listener.takes(*ip)));
+    ips.map(|ip| (ip, listener.local.port()).into())
+}
+
+fn bind(address: SocketAddr, patience: Duration) -> io::Result<TcpListener> {
+    let start = real_time::now();
+    loop {
+        match TcpListener::bind(address) {
+            Err(error) if error.kind() == ErrorKind::AddrInUse && real_time::since(start) < patience => {
+                real_time::nap(&mut [], real_time::backoff(real_time::since(start)));
+            }
+            result => return result.and_then(|real| real.set_nonblocking(true).map(|()| real)),
+        }
+    }
+}
+
+impl Inbound {
+    /// Opens a real port for each listener that a child could reach. An error says how the execution has to end.
+    pub(super) fn open_ports(&mut self, kernel: &Kernel, has_real_ports: bool) -> Result<(), (End, String)> {
+        self.ports.retain(|port| kernel.sockets[port.listener].is_listening());
+        let sockets = kernel.sockets.iter().enumerate();
+        for (listener, socket) in sockets.filter(|(_, it)| it.is_listening() && (it.host == 0 || kernel.shares_ports)) {
+            let is_any_port = kernel.seekers.contains(&listener);
+            for address in loopback_addresses(socket) {
+                if self.ports.iter().any(|port| port.address == address) {
+                    continue;
+                }
+                // All tests get the same simulated port numbers, so one test's child could otherwise reach another test's server.
+                if is_any_port && !has_real_ports {
+                    return Err((End::WantsRealPorts, String::new()));
+                }
+                match bind(address, if is_any_port { Duration::ZERO } else { PORT_PATIENCE }) {
+                    Ok(real) => self.ports.push(Port { listener, address, real }),
+                    Err(error) if error.kind() == ErrorKind::AddrInUse && is_any_port => {
+                        return Err((End::WantsRealPorts, String::new()));
+                    }
+                    Err(error) if error.kind() == ErrorKind::AddrInUse => {
+                        let why = format!(
+                            "it listens on {address} beside a real child process, and another process has that port; \
+                             stop that process, or bind port 0"
+                        );
+                        return Err((End::PortIsTaken, why));
+                    }
+                    // The machine lacks IPv6, or the port needs privileges. Only the test itself can then use this address.
+                    Err(_) => {}
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Accepts the children's connections, and moves the bytes in both directions. Returns whether anything has happened.
+    pub(super) fn relay(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice, has_children: bool) -> bool {
+        if self.ports.is_empty() && self.callers.is_empty() {
+            return false;
+        }
+        let (mut kernel, mut has_moved) = (kernel.now(scheduler), false);
+        self.ports.retain(|port| kernel.sockets[port.listener].is_listening());
+        for port in &self.ports {
+            while let Ok((real, _)) = port.real.accept() {
+                self.callers.extend(Caller::connect(&mut kernel, real, port.address));
+            }
+        }
+        if !has_children {
+            self.ports.clear();
+        }
+        self.callers.retain_mut(|caller| {
+            let moved = caller.relay(&mut kernel);
+            has_moved |= moved != Some(false);
+            if moved.is_none() {
+                kernel.release(caller.socket);
+            }
+            moved.is_some()
+        });
+        has_moved
+    }
+}
+
+impl Caller {
+    fn connect(kernel: &mut Kernel, real: TcpStream, to: SocketAddr) -> Option<Self> {
+        real.set_nonblocking(true).and_then(|()| real.set_nodelay(true)).ok()?;
+        let socket = kernel.add_socket(Socket::new(0, to.ip(), true));
+        // The call never completes at once. A refusal shows at the first read.
+        _ = kernel.connect(socket, Endpoint::destination(0, to), Answer::Usual);
+        let (to_test, to_child, child_has_ended, test_has_ended) = Default::default();
+        Some(Self { real, socket, to_test, to_child, child_has_ended, test_has_ended })
+    }
+
+    /// Returns whether any bytes have moved, or `None` once the connection is over.
+    fn relay(&mut self, kernel: &mut Kernel) -> Option<bool> {
+        let has_moved = self.relay_to_child(kernel)? | self.relay_to_test(kernel)?;
+        (!self.child_has_ended || !self.test_has_ended).then_some(has_moved)
+    }
+
+    fn relay_to_test(&mut self, kernel: &mut Kernel) -> Option<bool> {
+        // The listener's backlog may be full, and a shutdown would then abort the connection attempt.
+        if kernel.other_end(self.socket).is_none() {
+            return Some(false);
+        }
+        if self.to_test.is_empty() && !self.child_has_ended {
+            self.to_test.resize(READ_BYTES, 0);
+            let result = self.real.read(&mut self.to_test);
+            self.to_test.truncate(*result.as_ref().unwrap_or(&0));
+            match result {
+                Ok(0) => {
+                    self.child_has_ended = true;
+                    _ = kernel.shutdown(self.socket, libc::SHUT_WR);
+                    return Some(true);
+                }
+                Err(error) if error.kind() != ErrorKind::WouldBlock => return None,
+                _ => {}
+            }
+        }
+        if self.to_test.is_empty() {
+            return Some(false);
+        }
+        match kernel.send_bytes(self.socket, &self.to_test, 0) {
+            Ok(length) => Some(self.to_test.drain(..length).len() > 0),
+            Err(error) => (error == libc::EAGAIN).then_some(false),
+        }
+    }
+
+    fn relay_to_child(&mut self, kernel: &mut Kernel) -> Option<bool> {
+        if self.to_child.is_empty() && !self.test_has_ended {
+            match kernel.receive_bytes(self.socket, READ_BYTES, false) {
+                Ok(bytes) if bytes.is_empty() => {
+                    self.test_has_ended = true;
+                    return self.real.shutdown(Shutdown::Write).ok().map(|()| true);
+                }
+                Ok(bytes) => self.to_child = bytes,
+                Err(error) => return (error == libc::EAGAIN).then_some(false),
+            }
+        }
+        if self.to_child.is_empty() {
+            return kernel.other_end(self.socket).map(|_| false);
+        }
+        match self.real.write(&self.to_child) {
+            Ok(length) => Some(self.to_child.drain(..length).len() > 0),
+            Err(error) => (error.kind() == ErrorKind::WouldBlock).then_some(false),
+        }
+    }
+}
