@@ -131,7 +131,9 @@ fn the_architecture_lists_the_rooms_of_the_command_and_the_simulator() {
         .skip(1)
         .flat_map(|table| table.lines().take_while(|row| !row.is_empty()));
     let listed: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
-    let rooms = arrows().into_iter().filter(|((place, _), _)| ["cargo-delay", "delay-sim"].contains(&place.as_str()));
+    let rooms = arrows()
+        .into_iter()
+        .filter(|((place, _), _)| ["cargo-delay", "crates/simulator/delay-sim"].contains(&place.as_str()));
     assert_eq!(listed, rooms.map(|((_, room), _)| room).collect::<Vec<_>>());
 }
 

@@ -146,7 +146,7 @@ pub(crate) fn arrows_in(folder: &str) -> BTreeMap<String, BTreeMap<String, Strin
 
 #[test]
 fn the_command_and_its_driver_have_no_import_cycle() {
-    for directory in ["cargo-delay/src/", "delay-driver/src/"] {
+    for directory in ["cargo-delay/src/", "crates/simulator/delay-driver/src/"] {
         none(&cycles(&modules(directory)), "move what both modules need into a third one");
     }
 }
@@ -154,7 +154,7 @@ fn the_command_and_its_driver_have_no_import_cycle() {
 /// The files of one folder may use each other, since they often share the methods of one type.
 #[test]
 fn the_folders_of_the_simulator_have_no_import_cycle() {
-    let files = modules("delay-sim/src/");
+    let files = modules("crates/simulator/delay-sim/src/");
     let is_folder = |module: &Module| files.keys().any(|other| other.len() > module.len() && other.starts_with(module));
     let (siblings, mut problems) = (among_siblings(&imports(&files)), Vec::new());
     for (from, targets) in siblings.iter().filter(|(from, _)| is_folder(from)) {

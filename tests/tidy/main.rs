@@ -18,10 +18,10 @@ const FUNCTION_LINES: usize = 70;
 
 /// What runs at every step: no allocation of text, no locks, no dynamic calls, no maps in random order.
 const INNER_RING: [&str; 17] = [
-    "delay-formats/src/settings/fault.rs",
-    "delay-formats/src/settings/splits.rs",
+    "crates/delay-formats/src/settings/fault.rs",
+    "crates/delay-formats/src/settings/splits.rs",
     "delay-core/src/explorer.rs",
-    "delay-formats/src/hash.rs",
+    "crates/delay-formats/src/hash.rs",
     "delay-core/src/ids.rs",
     "delay-core/src/learned/queues.rs",
     "delay-core/src/learned/state.rs",
@@ -46,16 +46,16 @@ const PUBLISHED: [&str; 13] = [
     "cargo-delay",
     "cargo-delay/testkit",
     "cargo-delay/tokio",
-    "delay-api",
-    "delay-binaries",
+    "crates/model/delay-api",
+    "crates/simulator/delay-binaries",
     "delay-core",
-    "delay-driver",
+    "crates/simulator/delay-driver",
     "delay-explorers",
-    "delay-formats",
-    "delay-harness",
+    "crates/delay-formats",
+    "crates/model/delay-harness",
     "delay-macros",
-    "delay-sim",
-    "delay-symbolic",
+    "crates/simulator/delay-sim",
+    "crates/model/delay-symbolic",
 ];
 
 #[track_caller]
@@ -161,7 +161,7 @@ fn the_inner_ring_stays_bare() {
 #[test]
 fn pitfalls_and_their_tests_are_paired() {
     let mut marks = BTreeSet::new();
-    for source in sources().iter().filter(|source| source.path.starts_with("delay-")) {
+    for source in sources().iter().filter(|source| ["delay-", "crates/"].iter().any(|it| source.path.starts_with(it))) {
         for (at, mark) in source.text.match_indices("// Pitfall B.") {
             let digits: String = source.text[at + mark.len()..].chars().take_while(char::is_ascii_digit).collect();
             marks.insert(digits.parse::<u32>().unwrap_or_else(|_| panic!("{}: a mark without a number", source.path)));

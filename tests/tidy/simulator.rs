@@ -7,10 +7,11 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-const SIMULATOR: &str = "delay-sim/src/";
+const SIMULATOR: &str = "crates/simulator/delay-sim/src/";
 
 /// The packages that users link, and that send the requests of `wire/control.rs`.
-const CONTROLLING: [&str; 3] = ["cargo-delay/testkit/src/", "cargo-delay/tokio/src/", "delay-api/src/sometimes.rs"];
+const CONTROLLING: [&str; 3] =
+    ["cargo-delay/testkit/src/", "cargo-delay/tokio/src/", "crates/model/delay-api/src/sometimes.rs"];
 
 fn layer(source: &Source) -> &str {
     source.path[SIMULATOR.len()..].split(['/', '.']).next().unwrap_or_default()
@@ -93,7 +94,11 @@ fn one_module_knows_the_revisions() {
     let is_reader = |source: &Source| {
         ["revision.rs", "settings.rs"].iter().any(|name| source.path == format!("{SIMULATOR}wire/{name}"))
     };
-    for source in [SIMULATOR, "delay-driver/src/"].into_iter().flat_map(below).filter(|source| !is_reader(source)) {
+    for source in [SIMULATOR, "crates/simulator/delay-driver/src/"]
+        .into_iter()
+        .flat_map(below)
+        .filter(|source| !is_reader(source))
+    {
         let lines = source.without_tests().lines().filter(|line| line.contains(".revision"));
         problems.extend(lines.map(|line| format!("{}: {}", source.path, line.trim())));
     }

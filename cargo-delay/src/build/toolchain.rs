@@ -29,11 +29,11 @@
 //!   command warns and builds the engine at opt-level 2.
 //! - A library's metadata has a hash of each dependency, and no trace of a remapped path. Used by: `model/watch/reuse.rs`. Check:
 //!   `a_second_project_reuses_the_engine_unless_an_input_differs`.
-//! - The precompiled std has frame pointers. Used by: `delay-sim/src/machine/stack.rs`. Check: none of its own.
-//! - Symbols are in the legacy format or in `v0`, the default from 1.97 on. Used by: `delay-binaries/src/symbols.rs`. Check:
+//! - The precompiled std has frame pointers. Used by: `crates/simulator/delay-sim/src/machine/stack.rs`. Check: none of its own.
+//! - Symbols are in the legacy format or in `v0`, the default from 1.97 on. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check:
 //!   `a_method_is_named_after_the_module_that_has_its_code`, on fixed symbols; none at run time.
-//! - Drop glue is `core::ptr::drop_in_place`, or `drop_glue` from 1.97 on. Used by: `delay-binaries/src/symbols.rs`. Check: run-time:
-//!   `delay-binaries/src/hooks.rs` refuses the binary.
+//! - Drop glue is `core::ptr::drop_in_place`, or `drop_glue` from 1.97 on. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check: run-time:
+//!   `crates/simulator/delay-binaries/src/hooks.rs` refuses the binary.
 //! - The drop glue of a future has the line of its `await`. Used by: `unchanged/explore/story/futures.rs`. Check:
 //!   `a_dropped_future_is_shown_at_its_await`.
 //! - A global allocator's symbols end in `__rust_alloc` and the like. Used by: `model/watch/map.rs`. Check:
@@ -42,10 +42,10 @@
 //! ## std and libtest
 //!
 //! - Locks, threads, files and sockets keep their modules, such as `std::sync` and `std::thread::functions`. `io` may be in `std`, `alloc`
-//!   or `core`. Used by: `delay-binaries/src/code_map.rs`, `unchanged/explore/story/calls.rs`. Check: `a_wait_for_a_lock_names_its_holder` and the
+//!   or `core`. Used by: `crates/simulator/delay-binaries/src/code_map.rs`, `unchanged/explore/story/calls.rs`. Check: `a_wait_for_a_lock_names_its_holder` and the
 //!   other tests of reports; none at run time.
 //! - `Arc` is in `alloc::sync` or `alloc::rcs::arc`. An atomic is named like `AtomicU32` or `Atomic<u32>`. Used by:
-//!   `delay-binaries/src/symbols.rs`. Check: `what_std_has_renamed_keeps_its_name`, on fixed symbols; none at run time.
+//!   `crates/simulator/delay-binaries/src/symbols.rs`. Check: `what_std_has_renamed_keeps_its_name`, on fixed symbols; none at run time.
 //! - `Mutex`, `RwLock`, `Once`, `Arc` and the poison flag keep their files and function names. A lock is one word, which is zero when it
 //!   is free. Its fast path is compiled with its caller. Used by: `live/memory/caller.rs`. Check: run-time: `live/memory/trial.rs`; if
 //!   that fails, the result says "not watched".
@@ -59,11 +59,11 @@
 //! - The keys of `RandomState` and the count of panics are thread-local words. Used by: `live/native/linux/locals.rs`. Check: run-time: a
 //!   word that is not found is left alone; `maps_follow_the_keys_and_are_counted`, `the_count_of_panics_is_found`.
 //! - Waits, threads, sleeps and clocks call libc's `syscall` with `futex`, `pthread_create`, `clock_nanosleep` and `clock_gettime`. Used
-//!   by: `live/native/linux/calls.rs`, `delay-sim/src/calls/`. Check: run-time: the proof of the toolchain.
+//!   by: `live/native/linux/calls.rs`, `crates/simulator/delay-sim/src/calls/`. Check: run-time: the proof of the toolchain.
 //! - Random numbers, files, sockets and child processes use only functions of libc that the simulator replaces. Used by:
-//!   `delay-sim/src/calls/`. Check: `hash_orders_and_clocks_replay`, `careful_code_survives_power_cuts`, `faults_reach_sockets_and_files`;
+//!   `crates/simulator/delay-sim/src/calls/`. Check: `hash_orders_and_clocks_replay`, `careful_code_survives_power_cuts`, `faults_reach_sockets_and_files`;
 //!   none notices a new function as such.
-//! - A panic prints `panicked at` and its place. Used by: `delay-sim/src/real/output.rs`, `delay-driver/src/execution.rs`. Check:
+//! - A panic prints `panicked at` and its place. Used by: `crates/simulator/delay-sim/src/real/output.rs`, `crates/simulator/delay-driver/src/execution.rs`. Check:
 //!   `each_panic_has_its_own_task_and_line`.
 //! - libtest has a function with `test_main` in its name. Used by: `suite/discover.rs`. Check: run-time: a note that the binary is left
 //!   out.
@@ -73,7 +73,7 @@
 //! ## cargo
 //!
 //! - The wrapper gets `--target` as an argument for the code under test, and not for build scripts or macros. Used by:
-//!   `model/watch/mod.rs`, `unchanged/build/rustc.rs`. Check: run-time: `delay-binaries/src/hooks.rs` refuses a binary without hooks.
+//!   `model/watch/mod.rs`, `unchanged/build/rustc.rs`. Check: run-time: `crates/simulator/delay-binaries/src/hooks.rs` refuses a binary without hooks.
 //! - Only packages that are not found by their path get `--cap-lints`. Used by: `build/wrapper.rs`. Check: none of its own.
 //! - `--out-dir`, `--crate-name` and `extra-filename` give the names of the output files. A test binary is `CRATE-HASH`. Used by:
 //!   `model/watch/map.rs`, `unchanged/build/rustc.rs`, `unchanged/discover.rs`. Check:

@@ -10,7 +10,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-/// The parts of an exchange, as `delay-sim/src/scenario.rs` names them.
+/// The parts of an exchange, as `crates/simulator/delay-sim/src/scenario.rs` names them.
 pub(crate) const REQUEST_BODY: &str = "request-body";
 const RESPONSE: &str = "response";
 pub(crate) const RESPONSE_BODY: &str = "response-body";

@@ -1,4 +1,4 @@
-//! The functions that the simulator exports. `delay-sim/src/hooks/races.rs` describes them. In any other build they do nothing.
+//! The functions that the simulator exports. `crates/simulator/delay-sim/src/hooks/races.rs` describes them. In any other build they do nothing.
 
 use std::marker::PhantomData;
 
@@ -54,7 +54,7 @@ exported! {
     fn delay_sim_held_response(buffer: *mut u8, capacity: usize) -> usize;
 }
 
-/// Makes a request of `delay-sim/src/wire/control.rs`. Returns false outside a simulation.
+/// Makes a request of `crates/simulator/delay-sim/src/wire/control.rs`. Returns false outside a simulation.
 pub fn call(request: &str, text: &str) -> bool {
     delay_sim_control(request.into(), text.into())
 }

@@ -32,7 +32,7 @@ const STD_OBJECT: &str = "hooked-std.o";
 /// These packages fence in assembly, except under Miri. They are compiled with `--cfg=miri`, so that the hooks see their fences.
 const PORTABLE_UNDER_MIRI: [&str; 2] = ["concurrent-queue", "event-listener"];
 
-/// The linker sends calls of these functions of libc to the simulator (`delay-sim/src/hooks/plain.rs`).
+/// The linker sends calls of these functions of libc to the simulator (`crates/simulator/delay-sim/src/hooks/plain.rs`).
 const WRAP_BYTE_FUNCTIONS: &str = "-Clink-arg=-Wl,--wrap=memcpy,--wrap=memmove,--wrap=memset,--wrap=memcmp,--wrap=bcmp";
 
 /// Sequence locks race on purpose, with volatile accesses. With this flag, those accesses get hooks of their own.

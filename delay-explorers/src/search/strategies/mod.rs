@@ -54,7 +54,7 @@
 //! Each strategy has its own splits, because most bugs are found soonest without any. The exhaustive strategy starts
 //! without splits, and samplers divide their steps among three grains: no splits, those that some strategy has lacked,
 //! and all splits. A refuted premise, or a finding that tokio cannot show, starts all strategies again
-//! (`delay-harness/src/harness/plan/refine.rs`).
+//! (`crates/model/delay-harness/src/harness/plan/refine.rs`).
 
 mod baseline;
 mod bounded;

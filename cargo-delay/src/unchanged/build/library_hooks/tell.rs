@@ -8,7 +8,7 @@ unsafe extern "C" {
     fn delay_sim_control(request: Slice, text: Slice) -> bool;
 }
 
-/// Sends a hook of `delay-sim/src/wire/library.rs`, and returns the simulator's answer.
+/// Sends a hook of `crates/simulator/delay-sim/src/wire/library.rs`, and returns the simulator's answer.
 pub(crate) fn tell(hook: &str, text: &str) -> bool {
     // SAFETY: both texts outlive the call.
     unsafe { delay_sim_control(Slice(hook.as_ptr(), hook.len()), Slice(text.as_ptr(), text.len())) }

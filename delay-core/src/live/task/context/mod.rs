@@ -125,7 +125,7 @@ pub struct Context {
     pub world: World,
     /// Unique among all executions of this process: handles of another one are refused.
     pub execution: u64,
-    /// Opens what handles hold of values: `delay-api/src/owned.rs`.
+    /// Opens what handles hold of values: `crates/model/delay-api/src/owned.rs`.
     pub owner: QCellOwner,
     /// Seed of `delay::rng`.
     pub seed: u64,

@@ -69,29 +69,29 @@
 //!
 //! ## 4. Give it a type
 //!
-//! Write the type in `delay-api/src/sync/`, and export it from `mod.rs` there. The type has two sides, because the same
+//! Write the type in `crates/model/delay-api/src/sync/`, and export it from `mod.rs` there. The type has two sides, because the same
 //! program also runs outside a delay test: `backend::choose` makes either the controlled object or an ordinary *twin*.
-//! `delay-api/src/sync/notify.rs` shows both. On the controlled side:
+//! `crates/model/delay-api/src/sync/notify.rs` shows both. On the controlled side:
 //!
 //! - To make the object, call `context.apply(Op::NewShared(..))` and then `context.labels.name_object`.
 //! - For an op that does not wait, first write `let _op = point::op(class)`, so that a step can end before the op. Then
 //!   call `context.apply` inside `backend::within`.
 //! - If a destructor, yours or the user's, may perform the op, use `backend::within_if` instead, because the execution
 //!   may be over by then.
-//! - To wait, call `Leaf::poll_with`, as `acquire` in `delay-api/src/sync/permits.rs` does.
+//! - To wait, call `Leaf::poll_with`, as `acquire` in `crates/model/delay-api/src/sync/permits.rs` does.
 //! - To show the op in a schedule, call `backend::note`, which adds the object's name to your text. Inside `poll_with`,
 //!   call `context.record` instead.
 //!
 //! The class is `Class::Look` for a read, `Signal` for a change, and `Release` for giving something back.
-//! `delay-formats/src/settings/splits.rs` has the others. The class decides only which ops get steps of their own
+//! `crates/delay-formats/src/settings/splits.rs` has the others. The class decides only which ops get steps of their own
 //! together.
 //!
 //! Mark the public functions `#[track_caller]`, so that reports name the user's line. That does not work on an
 //! `async fn`, so write a plain function that takes `Location::caller()` and returns the future.
 //!
-//! Without the feature `controlled`, `delay-api/src/plain/sync.rs` takes the place of all of `sync`, so export the twin
-//! from there. If the twin is tokio's type, add a line to `plain/tests/plain/identity.rs`. If tokio has no such type,
-//! write it in a module of its own that `delay-api/src/lib.rs` declares for both builds. Check the result with
+//! Without the feature `controlled`, `crates/model/delay-api/src/plain/sync.rs` takes the place of all of `sync`, so export the twin
+//! from there. If the twin is tokio's type, add a line to `tests/plain/tests/plain/identity.rs`. If tokio has no such type,
+//! write it in a module of its own that `crates/model/delay-api/src/lib.rs` declares for both builds. Check the result with
 //! `cargo build -p delay-api --no-default-features`.
 //!
 //! ## 5. Test it as a user would

@@ -374,7 +374,7 @@ mod tests {
 
     #[test]
     fn the_page_on_the_format_shows_a_trace_that_reads_and_prints_back() {
-        let page = include_str!("../../../docs/trace-format.md").replace("\r\n", "\n");
+        let page = include_str!("../../../../docs/trace-format.md").replace("\r\n", "\n");
         let (_, rest) = page.split_once("```text\ndelay trace").unwrap();
         let example = format!("delay trace{}", rest.split_once("```").unwrap().0);
         assert_eq!(print(&parse(&example).unwrap()), example);

@@ -1,13 +1,13 @@
 //! Without the controlled side nothing of tokio's is lost that code under test can use: what `tests/api/tokio_compat/items` compiles over us, with
 //! the controlled side, is compiled here without it.
 
-#[path = "../../../tests/api/tokio_compat/items/compiled.rs"]
+#[path = "../../../api/tokio_compat/items/compiled.rs"]
 mod compiled;
-#[path = "../../../tests/api/tokio_compat/items/of_stream.rs"]
+#[path = "../../../api/tokio_compat/items/of_stream.rs"]
 mod of_stream;
-#[path = "../../../tests/api/tokio_compat/items/of_tokio.rs"]
+#[path = "../../../api/tokio_compat/items/of_tokio.rs"]
 mod of_tokio;
-#[path = "../../../tests/api/tokio_compat/items/of_util.rs"]
+#[path = "../../../api/tokio_compat/items/of_util.rs"]
 mod of_util;
 
 use compiled::{item, items};

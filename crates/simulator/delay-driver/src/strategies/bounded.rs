@@ -1,6 +1,6 @@
 //! Runs all schedules with no delay, then all with one, then all with two, for the default explorer and seed.
 //!
-//! The simulator says which deviations make a difference (`delay-sim/src/report/branches.rs`). An execution can reveal a
+//! The simulator says which deviations make a difference (`crates/simulator/delay-sim/src/report/branches.rs`). An execution can reveal a
 //! deviation that belongs to a lower bound, so the next schedule always comes from the lowest bound that has any left.
 
 use super::shared::{BOUND_MAX, CompleteBound, Shared, Strategy};

@@ -201,7 +201,7 @@ impl fmt::Display for Unread {
 mod tests {
     use super::*;
 
-    const PAGE: &str = include_str!("../../../docs/recording-format.md");
+    const PAGE: &str = include_str!("../../../../docs/recording-format.md");
 
     fn example() -> Vec<&'static str> {
         let (_, rest) = PAGE.split_once("```json\n").expect("the page has an example");

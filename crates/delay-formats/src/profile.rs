@@ -23,6 +23,6 @@ mod tests {
 
     #[test]
     fn the_guide_has_these_lines() {
-        assert!(include_str!("../../docs/guide/first-test.md").replace("\r\n", "\n").contains(&lines(&ENGINE)));
+        assert!(include_str!("../../../docs/guide/first-test.md").replace("\r\n", "\n").contains(&lines(&ENGINE)));
     }
 }

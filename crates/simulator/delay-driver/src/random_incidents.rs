@@ -1,6 +1,6 @@
 //! The schedules of random incidents, each with a new seed.
 //!
-//! One execution measures the test. The simulator then draws each incident while it runs (`delay-sim/src/devices/incident/`).
+//! One execution measures the test. The simulator then draws each incident while it runs (`crates/simulator/delay-sim/src/devices/incident/`).
 //! A sample depends only on that measurement and on its own number.
 
 use crate::{allowance, budget::Budget, driver::Driver, execution::Execution};

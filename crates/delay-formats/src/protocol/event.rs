@@ -419,7 +419,7 @@ mod tests {
     #[test]
     fn the_wire_form_is_the_documented_one() {
         let lines: String = (0..).zip(one_of_each()).map(|(seq, event)| Envelope { seq, event }.to_line()).collect();
-        let document = include_str!("../../../docs/design/protocol.md");
+        let document = include_str!("../../../../docs/design/protocol.md");
         let missing: Vec<_> = lines.lines().filter(|line| !document.contains(line)).collect();
         assert!(missing.is_empty(), "docs/design/protocol.md lacks the lines\n{}", missing.join("\n"));
     }

@@ -156,7 +156,7 @@ fn relocations(file: &File<'_>) -> Result<(Vec<Import>, Vec<u8>), String> {
     Ok((imports, pointers))
 }
 
-/// A shared library that has nothing but so many `bytes` of thread-locals. `delay-sim/src/loader/mod.rs` explains its use.
+/// A shared library that has nothing but so many `bytes` of thread-locals. `crates/simulator/delay-sim/src/loader/mod.rs` explains its use.
 pub fn padding_library(bytes: usize, alignment: usize) -> Vec<u8> {
     // The file is the ELF header, four program headers, the dynamic section, and zeros that serve as its empty tables.
     let (dynamic, tables, end) = (64 + 4 * 56, 64 + 4 * 56 + 3 * 16, 64 + 4 * 56 + 3 * 16 + 24);
