@@ -74,5 +74,5 @@ pub mod ci {}
 /// Monitors, `announce`, hot states, `defer` and `ignore` have the same meaning as in the modelling language
 /// [P](https://github.com/p-org/P). A P machine corresponds to a task, and each of its states to a `receive!`. P's
 /// choice operators `$` and `$$` correspond to `flip()` and `fair_flip()`, and its timers behave like `time = "any"`.
-/// Use faults instead of modelling failures with `$`. `examples/src` has ports of the protocols in the papers on P.
+/// Use faults instead of modelling failures with `$`. `examples/protocols/src` has ports of the protocols in the papers on P.
 pub mod from_p {}

@@ -79,7 +79,7 @@ pub use delay_macros::{delay_test, observer, test};
 ///
 /// By default, the search prefers running a task to injecting a fault. While your `Explorer::environment` returns
 /// `Some(Process::FAULTS)`, it injects faults first, and nodes crash in the order of their names.
-/// `examples/tests/protocols/crash_neighbours.rs` uses this to crash two servers as soon as a replication protocol has
+/// `examples/protocols/tests/protocols/crash_neighbours.rs` uses this to crash two servers as soon as a replication protocol has
 /// finished its set-up.
 #[cfg(feature = "controlled")]
 pub mod explorer {

@@ -1,17 +1,17 @@
 //! Searches of a fixed size, which `run.py` times in a user's debug build. Without an argument it lists them.
 #![allow(unused, reason = "the examples are compiled whole")]
 
-#[path = "../../examples/src/chain_replication/mod.rs"]
+#[path = "../../examples/protocols/src/chain_replication/mod.rs"]
 mod chain_replication;
 #[path = "../states/locked.rs"]
 mod locked;
 #[path = "../states/lossy.rs"]
 mod lossy;
-#[path = "../../examples/src/paxos/mod.rs"]
+#[path = "../../examples/protocols/src/paxos/mod.rs"]
 mod paxos;
-#[path = "../../examples/src/raft/mod.rs"]
+#[path = "../../examples/protocols/src/raft/mod.rs"]
 mod raft;
-#[path = "../../examples/src/two_phase_commit/mod.rs"]
+#[path = "../../examples/protocols/src/two_phase_commit/mod.rs"]
 mod two_phase_commit;
 #[path = "../peers/src/programs/voting.rs"]
 mod voting;

@@ -1,29 +1,29 @@
 //! A tour of the example protocols: `cargo xdelay test -p delay-tour --profile dev`.
 //!
 //! Each is searched twice in the same scenario: as it should be, and with a seeded bug that the search must find.
-//! `examples/tests/protocols/` has larger scenarios and all the bugs.
+//! `examples/protocols/tests/protocols/` has larger scenarios and all the bugs.
 
-#[path = "../src/chain_replication/mod.rs"]
+#[path = "../protocols/src/chain_replication/mod.rs"]
 pub mod chain_replication;
-#[path = "../src/dispatcher/mod.rs"]
+#[path = "../protocols/src/dispatcher/mod.rs"]
 pub mod dispatcher;
-#[path = "../src/failure_detector/mod.rs"]
+#[path = "../protocols/src/failure_detector/mod.rs"]
 pub mod failure_detector;
-#[path = "../src/paxos/mod.rs"]
+#[path = "../protocols/src/paxos/mod.rs"]
 pub mod paxos;
-#[path = "../src/raft/mod.rs"]
+#[path = "../protocols/src/raft/mod.rs"]
 pub mod raft;
-#[path = "../src/reliable_channel/mod.rs"]
+#[path = "../protocols/src/reliable_channel/mod.rs"]
 pub mod reliable_channel;
-#[path = "../src/replicated_commit/mod.rs"]
+#[path = "../protocols/src/replicated_commit/mod.rs"]
 pub mod replicated_commit;
-#[path = "../src/ring_election/mod.rs"]
+#[path = "../protocols/src/ring_election/mod.rs"]
 pub mod ring_election;
-#[path = "../src/timer_client/mod.rs"]
+#[path = "../protocols/src/timer_client/mod.rs"]
 pub mod timer_client;
-#[path = "../src/two_phase_commit/mod.rs"]
+#[path = "../protocols/src/two_phase_commit/mod.rs"]
 pub mod two_phase_commit;
-#[path = "../src/usb_driver/mod.rs"]
+#[path = "../protocols/src/usb_driver/mod.rs"]
 pub mod usb_driver;
 
 use delay::{Checker, Inconclusive, Mode, delay_test, net::Delivery, time::Duration};

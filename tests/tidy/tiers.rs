@@ -24,7 +24,7 @@ const EXCEPTIONS: [(&str, &str); 6] = [
 ];
 
 /// The only other workspace whose tests `.ci/test weekly` runs.
-const WEEKLY_WORKSPACE: &str = "examples/sans-io/";
+const WEEKLY_WORKSPACE: &str = "examples/consensus-libraries/";
 
 /// The lines of a file that ignore a test, also through `cfg_attr`.
 fn ignore_attributes(source: &Source) -> impl Iterator<Item = &str> {
@@ -50,9 +50,9 @@ fn is_run(path: &str, attribute: &str) -> bool {
 
 #[test]
 fn a_tier_reaches_only_its_own_attribute_in_the_workspaces_that_it_builds() {
-    assert!(is_run("tests/memory.rs", LONG) && is_run("examples/sans-io/tests/a.rs", WEEKLY));
+    assert!(is_run("tests/memory.rs", LONG) && is_run("examples/consensus-libraries/tests/a.rs", WEEKLY));
     assert!(!is_run("tests/memory.rs", r#"#[ignore = "takes a minute"]"#) && !is_run("tests/memory.rs", "#[ignore]"));
-    assert!(!is_run("examples/sans-io/tests/a.rs", LONG));
+    assert!(!is_run("examples/consensus-libraries/tests/a.rs", LONG));
 }
 
 #[test]

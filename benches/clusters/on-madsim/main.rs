@@ -4,7 +4,7 @@
 
 mod bugs;
 
-#[path = "../../../examples/evaluation/src/programs"]
+#[path = "../../evaluation/src/programs"]
 mod programs {
     mod bookkeeper_unfenced_recovery_read;
     mod chitchat_dead_node_returns;

@@ -20,7 +20,8 @@ fn a_diagram_goes_where_it_is_asked_for() {
 /// Arrows are found by the wording of events, and the examples' pins follow the engine's wording.
 #[test]
 fn every_receive_of_an_example_has_its_arrow() {
-    let pins = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/delay-snapshots")).unwrap();
+    let pins =
+        fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/protocols/delay-snapshots")).unwrap();
     let pins = pins.map(|pin| pin.unwrap().path().to_str().unwrap().to_owned());
     let mut arrows = 0;
     for pin in pins.filter(|pin| pin.contains("reliable_channel")) {
