@@ -1,11 +1,12 @@
-//! A delaying explorer: the tuple (D, Next, Step, Delay, d0) of the paper, with the interface of its Figure 8.
+//! The [`Explorer`] trait: a deterministic scheduler that decides which process (task) runs next by default.
 //!
-//! An explorer is a deterministic strategy that orders processes; a search deviates from it by paying for delays. The
-//! engine orders everything else: within a process its ready ops by canonical name, within an op its messages by
-//! arrival. The type that implements [`Explorer`] *is* the explorer state `d`: it is cloned into the search's stack and
-//! frontier, so whatever decides the order must be part of it, a random generator included.
+//! A search deviates from that order by *delays*: each delay skips the process that the explorer names, and the search bounds their
+//! number. The engine orders everything else: the ready ops of a process by canonical name, and the messages of an op by
+//! arrival. The type that implements [`Explorer`] is the explorer's whole state. The search clones that value into its stack and
+//! frontier, so whatever decides the order must be part of the value, a random generator included.
 //!
-//! Source: Desai, Qadeer, Seshia, "Systematic testing of asynchronous reactive systems", FSE'15, sections 3 and 5.
+//! Source: Desai, Qadeer, Seshia, "Systematic testing of asynchronous reactive systems", FSE'15, sections 3 and 5. The trait is the
+//! paper's delaying explorer (D, Next, Step, Delay, d0), with the interface of its Figure 8.
 
 use crate::ids::Process;
 use std::hash::Hash;

@@ -1,4 +1,4 @@
-//! Small typed ids.
+//! Integer ids for processes (tasks), objects such as channels and locks, messages, and the slots of pending ops.
 //!
 //! Invariant: a [`Process`] and an [`Object`] are canonical. The same id always stands for the same name (creator,
 //! k-th creation) within one search, whatever the interleaving; [`crate::name::Names`] hands them out.
@@ -71,7 +71,7 @@ impl fmt::Debug for Process {
     }
 }
 
-/// A controlled object: the mailbox of a channel or of a network endpoint.
+/// A controlled object: the mailbox of a channel or of a network endpoint, or a shared object such as a lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Object(u32);
 

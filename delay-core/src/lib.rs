@@ -1,5 +1,14 @@
-//! The state of a program under test, and its live execution. Authors of explorers may use [`explorer`], [`ids`], [`random`] and
-//! [`soundness`]; the rest is internal, and tests depend on `delay-test`.
+//! The engine behind `#[delay_test]`. This crate keeps the state of a program under test as plain data, and polls the program's
+//! futures one step at a time, in the order that a search chooses. The searches are in `delay-explorers`.
+//!
+//! Read `world/mod.rs` first (what a state is), then `live/mod.rs` (how real futures change it) and `explorer.rs` (which task
+//! runs next).
+//!
+//! Tests depend on `delay-test`, not on this crate. Authors of explorers may use [`explorer`], [`ids`], [`random`] and
+//! [`soundness`]; the rest is internal.
+//!
+//! "The paper" is Desai, Qadeer and Seshia, "Systematic testing of asynchronous reactive systems", FSE 2015. Its terms map as
+//! follows:
 //!
 //! | the paper | here | tokio |
 //! |---|---|---|
@@ -7,8 +16,6 @@
 //! | program state S | [`world::World`] | |
 //! | Choices(s) | [`world::Choice`], `world/state/choices.rs` | |
 //! | delaying explorer (D, Next, Step, Delay, d0) | [`explorer::Explorer`] | scheduler |
-//!
-//! Reading order: `world/mod.rs` (what a state is), `live/mod.rs` (how real futures move it), `explorer.rs` (who decides).
 
 #![expect(
     missing_debug_implementations,

@@ -1,4 +1,4 @@
-//! The one pseudo-random generator: SplitMix64, named so that a seed means the same for ever.
+//! The engine's pseudo-random number generator. The algorithm is fixed, SplitMix64, so that a seed always gives the same numbers.
 //!
 //! Source: Steele, Lea, Flood, "Fast splittable pseudorandom number generators", OOPSLA'14.
 

@@ -1,8 +1,10 @@
-//! The conformance test for explorers: run it on yours.
+//! A conformance test for explorers. Run [`check`] on your own explorer to see that it cannot hide a runnable process from a
+//! search.
 //!
-//! Soundness (the paper, section 2): at every reachable state `next` names an enabled process, and iterated `delay`
-//! brings up every enabled process, each once before the first repeats. The check drives the explorer through random
-//! histories of processes that start, are enabled, block, are sent to and finish, and compares.
+//! An explorer is *sound* (the paper, section 2) if, at every reachable state, `next` names an enabled process, and repeated
+//! calls of `delay` bring up every enabled process, each once before the first repeats. The check drives the explorer through
+//! random histories in which processes start, are enabled, block, are sent messages and finish, and compares its answers with a
+//! model.
 
 use crate::{
     explorer::{self, Event, Explorer},

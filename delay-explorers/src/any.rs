@@ -1,6 +1,7 @@
-//! One type for every explorer, so that the searches are compiled once, here, and never in a user's crate.
+//! [`AnyExplorer`] holds any explorer, built-in or the user's, so that the searches are compiled once, here, and never in a
+//! user's crate.
 //!
-//! Invariant: it hashes as the explorer in it does. Checkpoints hold those hashes.
+//! Invariant: an `AnyExplorer` hashes as the explorer inside it does. Saved searches hold those hashes.
 
 use crate::{
     ordered::Ordered,

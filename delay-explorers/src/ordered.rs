@@ -1,8 +1,8 @@
-//! Ordered: the paper's CustExplorer.
+//! The explorer `ordered`, with which the program itself says which tasks run first. The paper calls it CustExplorer.
 //!
-//! Enabled processes in the order the program gave them (`delay::task::Id::rank`, lowest first; unranked ones count as
-//! 0 and keep their order of creation). The first runs until it blocks; a delay turns to the next, and the order is
-//! taken up again as soon as something happens.
+//! A process's *rank* is the number that the program gave it with `delay::task::Id::rank`. Enabled processes run lowest rank first;
+//! unranked ones count as 0 and keep their order of creation. The first process runs until it blocks. A delay turns to the next
+//! one, and the order by rank returns as soon as something happens.
 //!
 //! Source: the paper, section 6.3 (the ChangeOrder callbacks of the chain replication study).
 

@@ -1,4 +1,4 @@
-//! Probabilistic round robin: `prr`.
+//! The explorer `prr`, probabilistic round robin: tasks take turns in an order that depends on a seed.
 //!
 //! As `rr`, but a newly enabled process is inserted at a random place of the queue. The generator is part of the
 //! explorer's state: cloning the explorer clones it, so that a re-executed prefix makes the same draws.

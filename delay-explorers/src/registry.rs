@@ -8,7 +8,7 @@ use crate::{
     run_to_completion::{RunToCompletion, RunToReceiver},
 };
 
-/// Their names.
+/// The names of the built-in explorers.
 pub const NAMES: [&str; 5] = ["rtc", "rr", "prr", "ordered", "rtc-recv"];
 
 /// The explorer of that name, in its initial state.

@@ -1,4 +1,4 @@
-//! Round robin: `rr`.
+//! The explorer `rr`, round robin: tasks take turns in the order in which they became runnable.
 //!
 //! A queue of enabled processes; the head runs until it blocks. A newly enabled process goes to the tail; a delay moves
 //! the head to the tail.

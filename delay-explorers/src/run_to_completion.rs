@@ -1,4 +1,4 @@
-//! Run to completion: `rtc` and `rtc-recv`.
+//! The explorers `rtc` (the default) and `rtc-recv`, run to completion: they follow a chain of messages before other tasks run.
 //!
 //! A stack of enabled processes; the top runs until it blocks. A process newly enabled by a send, or spawned, goes on
 //! top, so that the receiver of the last message runs next; a delay moves the top to the bottom.

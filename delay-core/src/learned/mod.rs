@@ -1,13 +1,17 @@
-//! Learned execution: what a process does next is looked up, if it was seen doing it before.
+//! Learned execution: speeds up a search by repeating what a process did before, without polling its future.
 //!
-//! A process is a function of what it has seen. [`Automata`] remember, for each place a process was polled at, the ops that
-//! followed ([`crate::world::record::journal`]), and after each digest the ops that followed that one: a tree of reactions for
-//! each place. Doing them again needs neither the future nor the path that leads there.
+//! Read this file first, then `steps.rs`, which caches whole steps, and `state.rs`, the compact states on which that cache works.
+//!
+//! What a process does depends only on what it has seen, its *place* (`world/state/places.rs`). A *reaction* is the sequence of ops
+//! that a process performs when it is polled at a place. The sequence can branch after each answer that other tasks influence
+//! (a digest, see [`crate::world::record::journal`]), so [`Automata`] keep a tree of reactions for each place. Repeating a reaction
+//! needs neither the future nor the path that leads there.
 //!
 //! Invariants:
-//! - What was learnt twice was the same both times, but for the order in which a combinator asked. If not, the processes share
-//!   something the World does not see: [`Automata::learn`] says so.
-//! - A reaction is done again to its end or not at all: what is unknown is found out by the same walk, and the step taken back.
+//! - A reaction that was learnt twice was the same both times, except for the order in which a combinator asked for its ops. If
+//!   not, the processes share something that the World does not see, and [`Automata::learn`] returns false.
+//! - A reaction is repeated to its end or not at all. An unknown reaction is noticed while it is repeated, and the step is then
+//!   undone.
 
 mod index_table;
 mod queues;
@@ -26,24 +30,24 @@ use reaction::are_alike;
 /// Why a process is polled, or dropped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Call {
-    /// It was granted something.
+    /// An op of the process was granted.
     Granted,
     /// For the first time.
     First,
-    /// It was aborted.
+    /// The process was aborted.
     Dropped,
-    /// Its node crashes in the middle of its poll.
+    /// The process's node crashes in the middle of the poll.
     CutShort,
-    /// It is dropped with its node.
+    /// The process is dropped with its node.
     Crashed,
 }
 
 /// How a poll ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// It waits.
+    /// The process waits.
     Pending,
-    /// It returned.
+    /// The process returned.
     Finished,
 }
 

@@ -1,7 +1,8 @@
 //! The messages of the mailboxes of a state, by numbers.
 //!
 //! What is queued is not numbered as a whole, for there are as many ways to queue messages as there are orders of arrival. Messages are
-//! numbered, and a queue is a list of them whose print goes along with what is added and taken, where its delivery allows that.
+//! numbered, and a queue is a list of them whose fingerprint goes along with what is added and taken, where its delivery allows
+//! that.
 
 use crate::{
     ids::{Object, Process},
@@ -26,7 +27,7 @@ pub(super) enum Move {
     Take(u32),
     /// The first message of a sender is taken, as in `Seen::Head`.
     TakeHead(u32),
-    /// They are the list with this number.
+    /// The messages are replaced by the list with this number.
     Become(u32),
 }
 

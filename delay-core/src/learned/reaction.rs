@@ -1,4 +1,4 @@
-//! What two runs of one reaction must have in common.
+//! What two runs of one [reaction](super) must have in common.
 //!
 //! A combinator asks in any order, and looks more or less often. What is asked for, what is given up and everything else that was
 //! done, in its order, is the same.

@@ -122,7 +122,7 @@ enum Way {
 enum Leaf {
     /// What it does is known.
     Known(u32),
-    /// It is to be added here.
+    /// The unit is not known yet, and is to be added here.
     Open(Way),
     /// No more may be kept.
     Full,

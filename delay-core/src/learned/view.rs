@@ -13,7 +13,7 @@ impl TransitionCache {
         state.parts().map(|part| self.parts[state.number(part) as usize - 1].print)
     }
 
-    /// Its queues: the print of each, and of each message its sender and what it is.
+    /// The queues of a state: the fingerprint of each queue, and the sender and fingerprint of each message.
     pub fn queues<'s>(
         &'s self,
         state: &'s State,

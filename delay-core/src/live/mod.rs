@@ -1,4 +1,6 @@
-//! Live execution: runs the real futures, on one thread, by the World's decisions.
+//! Live execution: polls the program's real futures, on one thread, in the order that the search and the World decide.
+//!
+//! Read `run/mod.rs` first, which has the executor, [`Live`]. Then read `task/mod.rs` for the side that a task sees.
 //!
 //! | layer | job |
 //! |---|---|

@@ -1,4 +1,5 @@
-//! Canonical names: which process or object an id stands for, whatever the interleaving.
+//! Gives each process and object a *canonical name*, which is the same in every interleaving, so that the states of different
+//! executions can be compared. All the code is in this file.
 //!
 //! A process is named by its spawn path (parent, k-th spawn), an object by its creator and k-th creation, never by a
 //! global order of creation. [`Names`] lives as long as a search: the first execution that meets a name gives it an

@@ -1,19 +1,23 @@
-//! The World: the paper's program state S as pure data. It holds ids only: no user value, no future, no clock, no I/O.
+//! The state of the program under test as plain data, which a search can hash, compare and undo: its tasks, channels, locks and
+//! timers. This state is the [`World`], the paper's S. The World holds ids only: no user value, no future, no real clock, no I/O.
 //!
-//! A task changes it through one door, [`World::apply`], and the search through [`World::grant`]. Each kind of object has one rule. A
-//! rule keeps its state in cells, and a cell reports each use of it. Races, dependence, the ends of steps and who is woken all follow
-//! from those reports. Undo, the read set and the dirty fingerprint follow from the door's lending of the object to its rule. The op and
-//! its answer make the journal that learned execution applies again.
+//! Read `op/mod.rs` first (what a task can do), then `door/mod.rs` (how an op is applied).
+//!
+//! A task changes the World only through [`World::apply`], and the search only through [`World::grant`] (the door, `door/mod.rs`).
+//! Each kind of object has one [rule](rules), which keeps its state in [cells](cell), and a cell reports each use of
+//! itself. Races, dependence, the ends of steps and wake-ups all follow from those reports. Undo, the read set and the dirty
+//! fingerprint follow from the door's lending of the object to its rule. The op and its answer make the journal that learned
+//! execution applies again.
 //!
 //! Some things are declared by hand: the `Class` of the point before an op, which traces count; how an op waits; the fingerprint of a
-//! rule that holds tasks or handles; and the guess that an op is a mover, which the reports check.
+//! rule that holds tasks or handles; and the guess that an op is a mover (`state/reduction.rs`), which the reports check.
 //!
 //! | module | job |
 //! |---|---|
 //! | [`op`] | what a task can do, and what it is answered |
 //! | [`assume`] | what a search takes for granted: splits, movers, the table of races |
 //! | [`record`] | histories, the journal, the undo log, the read set, accesses |
-//! | [`cell`] | the cells, and what their verbs mean |
+//! | [`cell`] | the cells, and what their verbs (`cell/verb.rs`) mean |
 //! | [`rules`] | one file for each kind of object |
 //! | [`state`] | the tables, their choices and their fingerprint |
 //! | `door` | [`World`] |

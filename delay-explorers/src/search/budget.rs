@@ -220,17 +220,17 @@ impl<'a> Budget<'a> {
             || self.end.is_some_and(|end| now.as_nanos() >= end.load(Ordering::Relaxed).into())
     }
 
-    /// Most states.
+    /// The maximum number of states.
     pub fn states_max(&self) -> u64 {
         self.limits.states.unwrap_or(u64::MAX)
     }
 
-    /// Most bytes of the cache.
+    /// The maximum size of the cache, in bytes.
     pub fn cache_max(&self) -> u64 {
         self.limits.cache.or(self.room.bytes().map(|bytes| bytes / 2)).unwrap_or(limits::CACHE_BYTES_DEFAULT)
     }
 
-    /// Most bytes of what a search keeps beside the cache.
+    /// The maximum number of bytes that a search keeps beside the cache.
     pub(crate) fn kept_max(&self) -> u64 {
         let allowance = self.cache_max().saturating_mul(limits::KEPT_PER_CACHE).max(limits::KEPT_BYTES_MIN);
         allowance.min(self.room.bytes().unwrap_or(u64::MAX) / 2)

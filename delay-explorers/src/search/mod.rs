@@ -1,7 +1,11 @@
-//! The searches: which executions are visited, in what order, and when to stop.
+//! The searches, which run a program under many schedules to find one that fails. A search decides which executions to try, in what
+//! order, and when to stop.
 //!
-//! A search sees the World and what moves it, never futures,
-//! traces or terminals. What it covered leaves as an [`Outcome`], together with what it found.
+//! Read `execution/run.rs` first, which runs one schedule, and then `strategies/mod.rs`, the default search. The paper's two
+//! algorithms are SES, stratified exhaustive search (`exhaustive/ses.rs`), and SS, stratified sampling (`sampling/ss.rs`).
+//!
+//! A search sees the World and the choices that change it, never futures, traces or terminals. A search returns an [`Outcome`],
+//! which says what was covered and what was found.
 //!
 //! | module | purpose |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! The memory that a test may take, as the system counts it, whoever allocates it.
+//! A [`Room`] is the memory that a test may take, as the system counts it, whoever allocates it.
 //!
 //! Under `cargo test` several tests share a process, and what one has leaked stays. So a test answers for how far the process has
 //! grown since it began, by its share of the page faults, and never gets all that is left.

@@ -7,7 +7,7 @@
 //!
 //! A search saves by stopping: it turns its stack back into pending work, top first, and continues in that order. With
 //! one worker, a saved, a resumed and an uninterrupted search are therefore identical. Several workers meet for the
-//! save, and their totals agree at exhaustion because a saved search uses no movers.
+//! save, and their totals agree at exhaustion because a saved search uses no movers (`delay-core/src/world/state/reduction.rs`).
 //!
 //! Invariants: what is saved is a whole search: everything that was not visited is reachable from an entry, or among the samples that
 //! were not taken. Going on from it comes to what the search would have come to that was never stopped.
@@ -99,7 +99,7 @@ pub struct Sampled {
     pub coverage: Coverage,
     /// The present stratum.
     pub delays: u32,
-    /// Its samples below this number were taken.
+    /// The stratum's samples below this number were taken.
     pub next: u64,
     /// Where samples start.
     pub starts: Arc<[Start]>,

@@ -21,16 +21,16 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 /// What an atomic operation is for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Role {
-    /// It is `delay`'s own, or bookkeeping that decides nothing that the program can see.
+    /// The operation is `delay`'s own, or bookkeeping that decides nothing that the program can see.
     Hidden,
     /// The flag that says whether a lock is poisoned.
     Poison,
     Plain,
-    /// It takes a lock alone, and waits until it can.
+    /// Takes a lock exclusively, and waits until that is possible.
     Lock,
-    /// It takes a lock with other readers, and waits until it can.
+    /// Takes a lock together with other readers, and waits until that is possible.
     Share,
-    /// It does one of these if it can.
+    /// Takes a lock in either way, but only if that needs no waiting.
     Try,
     Unlock,
     Unshare,
@@ -39,7 +39,7 @@ pub(super) enum Role {
     /// An `Arc` is cloned, or dropped.
     Clone,
     Drop,
-    /// Its count is looked at.
+    /// Reads the count of an `Arc`.
     Count,
 }
 
@@ -51,15 +51,15 @@ pub(super) struct Caller {
     pub(super) is_inside: bool,
     /// The user's own code performs it, or calls the part of std or the lock that does.
     pub(super) is_users: bool,
-    /// It is one try of the loop that `fetch_max` and the like were turned into.
+    /// True if the operation is one try of the loop that `fetch_max` and the like were turned into.
     pub(super) is_retried: bool,
-    /// It sets a `OnceLock`, and can fail.
+    /// True if the operation sets a `OnceLock`, and can fail.
     pub(super) sets_once: bool,
-    /// It is a lock's, and these bits of the word only say that somebody is parked.
+    /// For an operation of a lock: the bits of the word that only say that a thread is parked.
     pub(super) parked: Option<u64>,
     /// `parking_lot` is about to look up the queue of a condition variable.
     pub(super) begins_wait: bool,
-    /// It asks for what std changes without a hook: whether a lock is poisoned, or a `Once` has run.
+    /// True if the caller asks for state that std changes without a hook: whether a lock is poisoned, or a `Once` has run.
     pub(super) reads_unhooked_state: bool,
     /// The task can be unwound from here: see [`may_unwind`].
     pub(super) may_unwind: bool,

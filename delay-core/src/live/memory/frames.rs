@@ -43,7 +43,7 @@ pub(super) enum Owner<'t> {
     Std,
     Delay,
     Package(&'t Package),
-    /// It lies outside all packages, as a module with `#[path]` can.
+    /// The file lies outside all packages, as a module with `#[path]` can.
     Loose,
 }
 
@@ -55,7 +55,7 @@ pub(super) struct Frame<'t> {
     pub(super) file: &'t str,
     pub(super) line: u32,
     pub(super) owner: Owner<'t>,
-    /// Its file from the directory of its package, or from std's `library`.
+    /// The file's path, relative to the directory of its package or to std's `library`.
     pub(super) within: &'t str,
 }
 

@@ -37,7 +37,7 @@ impl Block {
 #[derive(Debug, Default)]
 pub(super) struct Heap {
     blocks: BTreeMap<usize, Block>,
-    /// Some own words, each in the slot of its address. Most atomic operations are on these.
+    /// A cache of `delay`'s own words, each in the slot of its address. The majority of atomic operations are on these.
     own: [usize; 31],
 }
 

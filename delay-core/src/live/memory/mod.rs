@@ -1,7 +1,8 @@
 //! Memory that tasks share through std's locks and atomics, in a test binary that `cargo delay` has built.
 //!
 //! A search assumes that no word is shared, and notes who uses which in the table of races. Once two tasks race for one, the memory that
-//! is allocated at its place is *watched*: each word in it is a gate of the World, and each use an op (`word.rs`).
+//! is allocated at its place is *watched*: each word in it is a gate (`world/rules/shared/gate.rs`), and each use an op
+//! (`word.rs`).
 //!
 //! Watching is a split. A trace lists which first uses were watched, so it holds no address. If watching makes
 //! executions differ, the search restarts without it and says so.
@@ -112,7 +113,7 @@ struct Word {
     begins_block: bool,
     /// The node that has allocated it.
     host: Option<Process>,
-    /// Its value while one task holds it as a lock; 0 if none has.
+    /// The word's value while one task holds it as a lock; 0 if no task has held it.
     locked: u64,
 }
 
@@ -357,7 +358,7 @@ fn within<R>(f: impl FnOnce(&mut Memory, &mut Context) -> R) -> R {
 fn access(access: &Access<'_>, perform: &mut dyn FnMut() -> bool) {
     let is_killed = |context: &Context| context.is_killed() || context.threads.is_doomed;
     if let Some(caller) = within(|memory, context| is_killed(context).then(|| memory.callers.of(access))).flatten() {
-        // It unwinds without a panic of its own.
+        // The task unwinds without a panic of its own, so it must not poison a lock.
         if caller.role == Role::Poison && access.kind == Kind::Store {
             return;
         }

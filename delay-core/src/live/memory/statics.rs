@@ -19,13 +19,13 @@ use std::{
     },
 };
 
-/// Most statics that a result names.
+/// The maximum number of statics that a result names.
 const NAMES_MAX: usize = 4;
 
 /// One word of a static.
 struct Changed {
     name: &'static str,
-    /// Its first value, if the static is nothing but a number that was first changed by counting.
+    /// The word's first value, if the static is nothing but a number that was first changed by counting.
     counter: Option<u64>,
 }
 

@@ -10,7 +10,7 @@ use std::{cell::Cell, sync::LazyLock};
 type Seen = (Role, u64);
 
 thread_local! {
-    /// It needs no destructor, so that hooks can ask while the thread ends.
+    /// True while the trial runs. The flag needs no destructor, so that hooks can read it while the thread ends.
     static IS_UNDER_WAY: Cell<bool> = const { Cell::new(false) };
     static SEEN: Cell<Vec<Seen>> = const { Cell::new(Vec::new()) };
 }

@@ -1,7 +1,7 @@
 //! A task that blocks in std: in a lock, a condition variable, a channel or `park`. All of them wait by `futex`.
 //!
 //! Who will end the wait cannot be seen. So the first wait of a search is a real one, in case it is a thread outside the test. If it is not,
-//! the task blocks in the World, at a gate that the wake of another task opens.
+//! the task blocks in the World, at a gate (`world/rules/shared/gate.rs`) that the wake of another task opens.
 //!
 //! The timeout of a wait becomes a timer, and when that fires, std's clock is put forward for the tasks. With watched
 //! memory, std's clock moves only through waits, because `parking_lot` reads it to decide when to hand over a lock.

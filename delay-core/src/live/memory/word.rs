@@ -1,4 +1,4 @@
-//! A use of a watched word as an op on its gate.
+//! A use of a watched word as an op on its gate (`world/rules/shared/gate.rs`).
 //!
 //! The gate's version says what the word, and all that was published through it, is a function of; a task that reads sees that. Its bits
 //! say how it is held as a lock, so that a task waits in the World and the lock's own slow path is never taken.
@@ -116,7 +116,7 @@ pub(super) fn visit(access: &Access<'_>, caller: Caller, word: Word, perform: &m
     }
     let (before, usage) = ((access.value)(), usage(role, access));
     if !perform() && caller.is_retried {
-        // It has read the word before other tasks came in.
+        // The retry loop read the word before other tasks ran.
         return within(|_, context| context.polling.retries = true);
     }
     report(access, caller, gate, (before, usage), may_block);
@@ -344,7 +344,7 @@ pub(super) fn leave(unlocked: &[(usize, Site)]) -> Option<usize> {
     })
 }
 
-/// It goes on, and std takes these again.
+/// The actor goes on after it has blocked in std, and std takes the locks in `unlocked` again.
 pub(super) fn come_back(unlocked: &[(usize, Site)], last: Option<usize>) {
     let gate_of = |address| within(|memory, _| memory.words.get(&address).and_then(|word| word.gate));
     for (address, site) in unlocked.iter().copied() {

@@ -7,9 +7,9 @@ use std::{sync::OnceLock, time::Duration};
 pub enum Kind {
     Load,
     Store,
-    /// It reads, and may write a value that it brings.
+    /// Reads the word, and may write a value that the caller supplies.
     Exchange,
-    /// It computes the new value from the old one.
+    /// Computes the new value from the old one.
     Update,
 }
 

@@ -1,6 +1,6 @@
 //! All of the engine's `unsafe`: stacks for tasks, and a few looks below the standard library.
 //!
-//! It knows nothing of the engine, and reaches it through [`hooks::Handler`] alone.
+//! This module knows nothing of the rest of the engine, and calls it through [`hooks::Handler`] alone.
 //!
 //! Miri can neither switch stacks nor make system calls; `CONTRIBUTING.md` has the command for AddressSanitizer.
 #![expect(unsafe_code, reason = "each use has its argument beside it")]

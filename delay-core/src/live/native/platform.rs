@@ -32,7 +32,7 @@ pub(in crate::live) fn is_woken_outside(_: usize) -> bool {
     false
 }
 
-/// It never rings.
+/// An alarm that never rings.
 pub(in crate::live) struct Alarm;
 
 #[expect(clippy::unused_self, reason = "the methods of the one in `linux/`")]

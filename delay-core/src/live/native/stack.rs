@@ -24,18 +24,18 @@ use std::{
 pub enum Pause {
     /// The World has interrupted its process.
     Interrupted,
-    /// It would block the thread.
+    /// The call would block the thread.
     Stalled,
-    /// It is never resumed.
+    /// The call is cut off, and is never resumed.
     Cut(Cut),
 }
 
 /// Why a call is cut off.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cut {
-    /// It does not return, or blocks where it cannot be set aside.
+    /// The call does not return, or blocks where it cannot be set aside.
     Stuck,
-    /// It panics within a panic.
+    /// The call panics within a panic.
     Aborts,
 }
 
@@ -46,7 +46,7 @@ pub(crate) enum Resume {
     Alone,
     /// Another call is paused, and may hold a lock.
     Beside,
-    /// It is to unwind.
+    /// The call must unwind.
     Unwind,
 }
 
@@ -71,7 +71,7 @@ struct Running {
     result: Cell<*mut ()>,
     top: Cell<usize>,
     is_beside: Cell<bool>,
-    /// It is in a hook, which only the hook can unwind.
+    /// True if the call is in a hook, which only the hook can unwind.
     is_foreign: Cell<bool>,
     alarm: Cell<Option<&'static Alarm>>,
 }
@@ -275,7 +275,7 @@ impl<'b, R> Stacked<'b, R> {
         result.unwrap_or_else(|| bug!("a seat runs what it is given"))
     }
 
-    /// Its next run is cut off after so many seconds. A patient alarm gives it more, until [`end_patience`].
+    /// Cuts off the call's next run after `seconds`. A patient alarm allows more time, until [`end_patience`].
     #[inline]
     pub(in crate::live) fn set_alarm(&mut self, seconds: u32, is_patient: bool) {
         self.fiber().alarm.set(seconds, is_patient);

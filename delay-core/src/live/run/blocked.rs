@@ -1,7 +1,7 @@
 //! How blocked polls come to an end when their execution does.
 //!
 //! Unwinding comes last, since a destructor that panics then aborts the test. First the execution goes on in some order, which ends
-//! most of them. A poll that has to wait while the thread unwinds is not blocked in the World: it is *retried*.
+//! the majority of them. A poll that has to wait while the thread unwinds is not blocked in the World: it is *retried*.
 //!
 //! Invariant: no poll is unwinding between two steps. A thread has one count of panics, which all its tasks see.
 

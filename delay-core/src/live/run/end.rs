@@ -85,7 +85,7 @@ impl Live<'_> {
         let actor = context.world.actor();
         let mut observations = std::mem::take(&mut context.specifications.observations);
         observations.changed = false;
-        // It is no poll, so its comparisons cannot be choices.
+        // Checking the invariants is not a poll, so their comparisons cannot be choices.
         #[cfg(feature = "inputs")]
         let broken =
             self.call(actor, || crate::live::task::inputs::suppose(crate::live::task::SITE, |_| observations.broken()));
@@ -164,7 +164,7 @@ impl Live<'_> {
                     .is_some_and(|deadline| deadline != NEVER && world.state.environment.plan.is_past_horizon(deadline))
             })
         {
-            // It might have come later.
+            // What is still owed might have happened after the horizon.
             return Status::Truncated;
         }
         // Pitfall B.20: only the body must come to its end; a server that waits is no deadlock.

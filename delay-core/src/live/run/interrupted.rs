@@ -158,7 +158,7 @@ impl Live<'_> {
             // A task that is not interrupted may hold the lock. Then these can wait for it, once each has thread-locals of its own.
             context.known.learn(Waker::Task);
             context.threads.must_repeat |= !is_apart && context.is_apart();
-            // They stand in foreign calls, which cannot be unwound.
+            // These polls are paused in foreign calls, which cannot be unwound.
             self.paused.polls.clear();
         }
         self.outside_mut().world.ledger.is_draining = false;

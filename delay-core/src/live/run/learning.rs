@@ -3,9 +3,9 @@
 //! While it is detached, the futures stand somewhere else than the World. A step that is not known attaches it: the path is
 //! executed again, which checks all that was learnt on the way, and goes on from there live until the search turns back.
 //!
-//! The execution stays live because the next reaction is often unknown too, and each unknown one would otherwise cost
-//! the whole path again. Learning is part of `Live`, and not behind a trait, because a search makes the same calls
-//! whether a step is learned or live.
+//! The execution stays live because the next [reaction](crate::learned) is often unknown too, and each unknown one would
+//! otherwise cost the whole path again. Learning is part of `Live`, and not behind a trait, because a search makes the same
+//! calls whether a step is learned or live.
 //!
 //! There is only one World, which undoes steps to return to a state. The futures are dropped before the World leaves
 //! their state, in a step that is then undone, because their destructors may send messages.
@@ -40,7 +40,7 @@ pub(super) struct Learning {
     differs: bool,
     /// Spawned in the present step.
     born: Vec<Process>,
-    /// It is wanted what the next step looks at, unit by unit.
+    /// True if what the next step reads must be recorded, unit by unit.
     looks: bool,
     units: Vec<Unit>,
 }

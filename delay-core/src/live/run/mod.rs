@@ -3,8 +3,8 @@
 //! Invariants:
 //! - A step polls its process until everything it waits for is pending again; a spawned process is polled to its
 //!   first op right after its spawner.
-//! - Exactly one op is granted per poll. If its leaf has a waker of its own, that is called first, and the process is
-//!   polled only if this wakes it.
+//! - Exactly one op is granted per poll. If its leaf (`live/task/leaf.rs`) has a waker of its own, that is called first,
+//!   and the process is polled only if this wakes it.
 
 mod blocked;
 mod end;
@@ -66,11 +66,11 @@ use std::sync::{
 pub enum Status {
     /// There is a choice to make.
     Running,
-    /// It ended as it should.
+    /// The execution ended as it should.
     Finished,
-    /// It was cut at `max_steps`.
+    /// The execution was cut at a limit, such as `max_steps` or the horizon.
     Truncated,
-    /// It violated something: see [`Live::violation`].
+    /// The execution failed: see [`Live::violation`].
     Violated,
     /// A choice of the path did not exist: the program did not do what it did before.
     Diverged,

@@ -31,9 +31,9 @@ pub struct Options {
     pub poll_seconds: u32,
     /// What a branch on symbolic inputs costs.
     pub inputs: Inputs,
-    /// Most steps of one execution.
+    /// The maximum number of steps in one execution.
     pub max_steps: u32,
-    /// Most choices of one execution.
+    /// The maximum number of choices in one execution.
     pub max_choices: u64,
     /// Seed of `delay::rng`.
     pub seed: u64,

@@ -45,15 +45,15 @@ pub(super) fn guarded<R>(f: impl FnOnce() -> R) -> Result<R, Box<dyn Any + Send>
 /// What polling a process came to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Polled {
-    /// It stands in the middle of its poll.
+    /// The process is paused in the middle of its poll.
     Paused(Pause),
-    /// It is pending, and took another message in the World's fast path.
+    /// The process is pending, and took another message in the World's fast path.
     Took,
-    /// It is pending, and settled by the World's fast path.
+    /// The process is pending, and the World's fast path has settled the step.
     Settled,
-    /// It is pending.
+    /// The process is pending.
     Pending,
-    /// It has returned.
+    /// The process has returned.
     Over,
     /// There is no such process any more.
     Gone,
@@ -98,7 +98,8 @@ impl Context {
         defers
     }
 
-    /// It was polled again at once, where it waited at these marks. That hides nothing if it did nothing, as `FuturesUnordered` mostly does.
+    /// The process waited at `marks` and was polled again at once. That hides nothing if the poll did nothing, as is usual
+    /// with `FuturesUnordered`.
     #[cold]
     fn note_repoll(&mut self, process: Process, marks: u64, is_over: bool) {
         let task = self.world.task(process);
@@ -121,7 +122,7 @@ impl<'b> Live<'b> {
             self.path.push(choice);
             after = Some(self.poll_granted(choice.process, FAST_SLOT));
         }
-        // Most steps are this and nothing more.
+        // Usually a step needs nothing more.
         if after == Some(After::Settled) && self.has_nothing_further() {
             self.status = Status::Running;
             return self.status;

@@ -26,7 +26,7 @@ pub struct Footprint {
     pub shape: u64,
     /// One of the ops it waits for, for words.
     waits_for: Option<Op>,
-    /// Its shape was not decided by the process itself: it was aborted, or waits for something the engine does not control.
+    /// True if the process did not decide its shape itself: it was aborted, or waits for something the engine does not control.
     pub is_foreign: bool,
 }
 

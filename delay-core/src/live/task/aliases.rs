@@ -1,6 +1,6 @@
 //! The names that reports give to tasks and objects: after the function or the place that made them.
 //!
-//! They change with edits, so traces never hold them.
+//! These names change when the program is edited, so traces never hold them.
 
 use crate::{
     ids::{Object, Process},

@@ -38,7 +38,7 @@ impl Event {
         self.process == FAULTS || self.action.node().is_some()
     }
 
-    /// Its site, if that is in the user's code.
+    /// The event's site, if that is in the user's code.
     pub fn user_site(&self) -> Option<Site> {
         self.place.filter(|site| is_users(*site))
     }

@@ -34,7 +34,7 @@ impl Context {
         }
     }
 
-    /// It has run. std has added one to the first key for each map.
+    /// Counts the maps of a task that has just run. std has added one to the first key for each map.
     #[inline]
     pub(crate) fn count_hashers(&mut self, task: Process) {
         let Some(hashers) = &mut self.threads.hashers else { return };

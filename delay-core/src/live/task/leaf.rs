@@ -1,4 +1,5 @@
-//! The part every awaited op's future shares: register with the World, wait for the grant, give back when dropped.
+//! A *leaf* is the future of an awaited op. This file has what all leaves share: register with the World, wait for the grant, and
+//! give back what was granted when dropped.
 
 use super::handle;
 use crate::{
@@ -136,7 +137,7 @@ impl Leaf {
                     let awaits = context.world.task(context.world.actor()).awaits(slot);
                     return Some(awaits && matches!(context.apply(Op::Poll(slot)), Answer::Pending(_)));
                 }
-                // It was moved to another task, which waits from here on.
+                // The future was moved to another task, which waits from here on.
                 State::Waiting(process, slot) => {
                     context.wakers.spent.extend(take_waker(&mut context.wakers.of_leaves, process, slot));
                     if let Answer::Pending(slot) = context.apply(Op::Task(process, TaskOp::TakeOver(slot))) {
@@ -204,7 +205,7 @@ impl Leaf {
         let seen = Some(context.apply(Op::Poll(slot))).filter(|answer| !matches!(answer, Answer::Pending(_)))?;
         self.state = State::Done;
         if !context.wakers.of_leaves.is_empty() {
-            // It may be ready without having been woken, and another future may get its slot.
+            // The future may be ready without having been woken, and another future may get its slot.
             context.wakers.spent.extend(take_waker(&mut context.wakers.of_leaves, process, slot));
         }
         if context.polling.left != Left::Nothing {
@@ -213,7 +214,7 @@ impl Leaf {
         Some(seen)
     }
 
-    /// Its poll returns pending.
+    /// Notes that the future's poll returns `Pending`.
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "once for every op")]
     fn pend(&self, context: &mut Context, cx: &task::Context<'_>, left: Left) {
@@ -240,7 +241,7 @@ impl Leaf {
         is_overtaken
     }
 
-    /// Its timer runs on when it is dropped.
+    /// Keeps the future's timer running after the future is dropped.
     pub fn keep(&self, context: &mut Context) {
         if let State::Waiting(_, slot) = self.state {
             context.apply(Op::Keep(slot));

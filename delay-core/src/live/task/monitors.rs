@@ -15,7 +15,7 @@ use std::{
     sync::atomic::{AtomicU8, Ordering},
 };
 
-/// Most bytes that a report shows of what a monitor prints for one event.
+/// The maximum number of bytes that a report shows of what a monitor prints for one event.
 const PRINTED_BYTES_MAX: u64 = 2 << 10;
 
 /// Who may hear what is announced, as bits. Zero: no listener, in the whole process. The lowest bit is the engine's, the others are `delay-api`'s.
@@ -32,7 +32,7 @@ pub trait Monitor: Any {
     fn hears(&self, event: TypeId) -> bool;
     /// Tells it such an event. An error is its objection.
     fn on(&mut self, event: &dyn Any) -> Result<(), String>;
-    /// Its fingerprint, and whether it is hot.
+    /// The monitor's fingerprint, and whether the monitor is hot.
     fn state(&self) -> (Fingerprint, bool);
     /// What follows its name in a diagram.
     fn shown(&self) -> String;

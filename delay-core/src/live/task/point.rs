@@ -1,4 +1,4 @@
-//! The one door of the ops that do not wait: other tasks may come in before each, and never within one.
+//! The one entry point for ops that do not wait: other tasks may run before each such op, and never within one.
 
 use crate::{
     live::{
@@ -327,7 +327,7 @@ pub fn choose(outcomes: Outcomes, site: Site) -> Option<u32> {
     context::pause(Pause::Interrupted);
     context::with(|context| {
         let Answer::Value(outcome) = context.apply(Op::Poll(slot)) else {
-            // It is drained.
+            // The poll is being run to its end, and no outcome was granted.
             context.apply(Op::Task(context.world.actor(), TaskOp::GiveUp(slot)));
             return None;
         };

@@ -7,7 +7,7 @@ use super::context;
 pub enum Purpose {
     /// Only recorded executions make it, so it must decide nothing about inputs.
     Trace,
-    /// It stands for the value in a state, so it must not abridge an expression.
+    /// The text stands for the value in a state, so it must not abridge an expression.
     State,
 }
 

@@ -1,7 +1,7 @@
 //! The `sometimes!` lines that executions evaluate.
 //!
 //! An evaluation is no op: it changes no step, fingerprint or trace. Learned steps need not repeat it either, because each
-//! learned reaction has been executed live at least once.
+//! learned [reaction](crate::learned) has been executed live at least once.
 
 use super::context;
 use crate::world::Choice;

@@ -19,7 +19,7 @@ pub struct Threads {
     pub(crate) pinned: Vec<Origin>,
     /// The poll that runs now is cut off if it blocks.
     pub(crate) is_doomed: bool,
-    /// Its first wait in std ends at once, since it can be unwound after that of a condition variable.
+    /// True if the doomed poll's first wait in std ends at once: the poll can be unwound after a wait on a condition variable.
     pub(crate) wakes_doomed: bool,
     /// Some task has read the clock of std.
     pub(crate) has_read_clock: bool,

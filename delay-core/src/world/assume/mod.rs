@@ -5,9 +5,9 @@
 //!
 //! - The path starts again if a first poll, or an op that was taken inside a step, has an effect that others can see.
 //! - The search starts again if the order of arrival in a mailbox matters, a monitor can be hot, tasks are copies of
-//!   one another, or a step that was taken for a mover races.
-//! - The run starts again if a premise is wrong: the program reads the clock, or faults must be chosen at the send.
-//!   Traces record the premises.
+//!   one another, or a step that was taken for a mover (`world/state/reduction.rs`) races.
+//! - The run starts again if a *premise* is wrong. There are two: that the program reads no clock, and that faults need
+//!   not be chosen at the send. Traces record the premises.
 //! - The run also starts again if two ops race, so that a step must be split, but only once the search has had its
 //!   time. Traces record the splits.
 //!
@@ -117,7 +117,7 @@ pub enum Copies {
     None,
     /// States in which they have changed places are one state.
     Exchanged(Class),
-    /// They are told apart, for this reason.
+    /// The copies are told apart, for this reason.
     Apart(Class, &'static str),
 }
 

@@ -1,4 +1,5 @@
-//! Races: notices that an op which was joined to a step, or is part of a mover, does not commute with an op of another task.
+//! Races: notices that an op which was joined to a step, or is part of a mover (`world/state/reduction.rs`), does not commute with
+//! an op of another task.
 //!
 //! The table lives as long as the search and ignores the order of uses. Each distinct step is made on the World at least once,
 //! so the table is whole even where steps are looked up and states are merged.

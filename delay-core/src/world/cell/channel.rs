@@ -1,4 +1,4 @@
-//! The cells at the ends of a channel: its senders, its receiver, and the node that an endpoint is bound on.
+//! The [cells](super) at the ends of a channel: its senders, its receiver, and the node that an endpoint is bound on.
 
 use super::{Cx, Look, Var, verb::Verb};
 use crate::{

@@ -1,4 +1,5 @@
-//! What a rule has besides its object: the actor's history, and a way for its cells to report.
+//! What a rule has besides its object: the history of the *actor*, which is the task that performs the op, and a way for the rule's
+//! [cells](super) to report.
 
 use super::{Ledger, verb::Verb};
 use crate::{
@@ -110,7 +111,7 @@ impl Look {
 pub(in crate::world) enum Probe {
     /// The actor learns whether it is ready.
     Polled,
-    /// It is ready, and that keeps other ops of the actor from winning.
+    /// The op is ready, and that keeps other ops of the actor from winning.
     Ahead,
     /// The actor goes on by another op.
     PassedOver,

@@ -1,4 +1,4 @@
-//! All that an op reports to: the running step, the histories of tasks, the assumptions and the recorders.
+//! The *ledger* holds all that an op reports to: the running step, the histories of tasks, the assumptions and the recorders.
 
 use super::Waiter;
 use crate::{
@@ -74,7 +74,7 @@ pub(in crate::world) struct Progress {
     pub(in crate::world) has_fifo_in_macro: bool,
     /// Some task has forgotten in a step what it had seen.
     pub(in crate::world) has_forgotten: bool,
-    /// It uses `delay::stdlib`.
+    /// True if a task may block its thread in the middle of a poll, as with `delay::stdlib`.
     pub(in crate::world) has_threads: bool,
     /// The time of day is part of the state, and a timer or a deadline has moved it past zero.
     pub(in crate::world) has_time_passed: bool,
@@ -134,7 +134,7 @@ pub enum EnvironmentEvent {
     LinkHealed(Link),
     /// The clock of a node is ahead by so many nanoseconds.
     Skewed(Process, u64),
-    /// It runs fast by so many parts per million.
+    /// The clock of a node runs fast by this many parts per million.
     Drifts(Process, u32),
     /// A store lost so many of its last writes; one of them may be torn.
     Lost(Store, u32, bool),

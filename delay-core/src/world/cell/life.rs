@@ -1,4 +1,4 @@
-//! The cells of a task that other tasks can see: how far it has come, and whether it was aborted.
+//! The [cells](super) of a task that other tasks can see: how far it has come, and whether it was aborted.
 
 use super::{Cx, Look, Var, verb::Verb};
 use crate::world::{
@@ -14,7 +14,7 @@ pub enum Status {
     Absent,
     Live,
     Finished,
-    /// It was aborted and dropped.
+    /// The task was aborted and dropped.
     Cancelled,
 }
 
@@ -72,7 +72,7 @@ impl Aborted {
         !self.peek()
     }
 
-    /// It takes effect, and the task's print is dirty.
+    /// The abort takes effect, and the task's fingerprint becomes dirty.
     pub(in crate::world) fn set(&mut self, cx: &mut Cx<'_>) {
         self.conflict(cx);
         *self.open() = true;

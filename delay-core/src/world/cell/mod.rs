@@ -1,8 +1,9 @@
-//! Cells: the fields of a rule. None opens without a [`Cx`], and each of its methods reports one verb, so the engine knows what an op
-//! touches because the op touches it.
+//! A *cell* is a field of a [rule](crate::world::rules) that reports each use of itself; it has nothing to do with `std::cell`.
+//! A cell opens only with a [`Cx`], and each of its methods reports one verb (`verb.rs`). So the engine knows what an op
+//! touches without a separate declaration.
 //!
-//! Two reads are no access. [`Look`] is for readiness and prints. `peek` is for the engine's own bookkeeping: whom to wake, what the
-//! environment may do, what a report says. The rules of `rules/shared/` never peek.
+//! Two kinds of read do not count as accesses. [`Look`] is for readiness and fingerprints. `peek` is for the engine's own
+//! bookkeeping: which task to wake, what the environment may do, what a report says. The rules of `rules/shared/` never peek.
 
 mod channel;
 mod cx;

@@ -1,4 +1,4 @@
-//! The cell that holds the messages of a mailbox and the room for more.
+//! The [cell](super) that holds the messages of a mailbox and its free capacity.
 
 use super::{Cx, Effects, Look, Var, Waiter, verb::Verb};
 use crate::{
@@ -111,7 +111,7 @@ impl Queue {
         self.0.give(cx).backlog.remove(place);
     }
 
-    /// It has moved to another task.
+    /// The op at this place in the backlog has moved to another task.
     pub(in crate::world) fn rename(&mut self, place: usize, waiter: Waiter, cx: &mut Cx<'_>) {
         self.0.own(cx).backlog[place] = (waiter.task, waiter.mark);
     }
@@ -157,7 +157,7 @@ impl Queue {
         }
     }
 
-    /// It lands ahead of so many others. `is_placed`: where it lands was a choice.
+    /// Queues the message ahead of `ahead_of` others. `is_placed` is true if its position was a choice.
     #[inline]
     pub(in crate::world) fn arrive(&mut self, message: Queued, ahead_of: u32, is_placed: bool, cx: &mut Cx<'_>) {
         if cx.effects.has(Effects::ARRIVAL) {
@@ -244,7 +244,7 @@ impl Queue {
         cx.report(&self.0, CONTENTS, Verb::Seal);
     }
 
-    /// It is dropped, and they with it.
+    /// The receiver is dropped, and the queued messages with it.
     pub(in crate::world) fn discard(&mut self, reception: Reception, cx: &mut Cx<'_>) {
         let races = reception == Reception::Open && !self.peek().messages.is_empty();
         cx.report(&self.0, CONTENTS, if races { Verb::Discard } else { Verb::Clear });
@@ -293,7 +293,7 @@ impl Buffer {
         }
     }
 
-    /// Their places, in the order of its alternatives.
+    /// The positions of the messages that a receive can take, in the order of the receive's alternatives.
     pub(in crate::world) fn heads(&self) -> impl Iterator<Item = usize> {
         let count =
             if self.delivery == Delivery::Fifo { usize::from(!self.messages.is_empty()) } else { self.messages.len() };

@@ -1,7 +1,7 @@
 //! The handles that an object tells apart, and where each stands: receivers, or futures that listen.
 //!
-//! What names a handle is its creator and its rank among the creator's handles that are left: which those are is a function of the
-//! histories of the tasks that hold them.
+//! A handle is named by its creator and its *rank*: its position among the creator's remaining handles. Which handles remain is a
+//! function of the histories of the tasks that hold them.
 
 use super::{Cx, Look, Var, verb::Verb};
 use crate::{

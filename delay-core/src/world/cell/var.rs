@@ -1,4 +1,4 @@
-//! The plain cell. Each method is one verb of `verb.rs`.
+//! The plain [cell](super). Each method is one verb of `verb.rs`.
 
 use super::{Cx, Look, verb::Verb};
 use crate::world::{assume::aspect::CONTENTS, record::access::Kind};

@@ -1,4 +1,5 @@
-//! What each use of a cell means to the search: the one table from which races, dependence, the ends of steps and wakes follow.
+//! A *verb* names one way to use a [cell](super), such as `Read`, `Give` or `Close`. This table says what each verb means to the
+//! search. Races, dependence, the ends of steps and wake-ups all follow from the table.
 //!
 //! Plain reads and writes would be too coarse: two gives commute, and a latch that was seen set stays so. Where a verb leaves something
 //! out, its comment says why that is sound. Saved traces depend on `commits` and `shows`.
@@ -12,19 +13,19 @@ use crate::world::{
 /// What a verb means.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::world) struct Meaning {
-    /// Its use in the table of races.
+    /// How the verb is entered in the table of races.
     pub(in crate::world) races: Option<Use>,
     /// A use of another aspect that comes with it.
     pub(in crate::world) also: Option<(u8, Use)>,
     /// A use that matters to movers alone.
     pub(in crate::world) for_movers: Option<Use>,
-    /// It is no right-mover: later ops of the step are joined to it.
+    /// True if the op is not a right-mover: later ops of the step are joined to the op.
     pub(in crate::world) commits: bool,
-    /// It commutes with nothing, so it needs a step of its own.
+    /// True if the op commutes with nothing, and so needs a step of its own.
     pub(in crate::world) is_alone: bool,
     /// Other tasks can tell when it happens: it must not follow a start or an op that was taken into the step.
     pub(in crate::world) shows: bool,
-    /// Its kind in partial-order reduction.
+    /// The kind of access, for partial-order reduction.
     pub(in crate::world) depends: Option<Kind>,
     pub(in crate::world) effects: Effects,
 }
@@ -135,7 +136,7 @@ verbs! {
 
     // The receiving end of a mailbox.
     Close => NOTHING.races(Use::Give).shows().depends(Kind::Close).does(Effects::WAKE),
-    /// It is dropped after it was seen that nothing will come.
+    /// The receiver is dropped after it has seen that no message will come.
     Retire => NOTHING.depends(Kind::Close).does(Effects::WAKE),
     SeeClosed => NOTHING.races(Use::Settled).shows().depends(Kind::SeeClosed),
     /// The same by an op that waited for it, and so could not have come earlier.
@@ -143,14 +144,14 @@ verbs! {
     /// The same by a send through a permit, which is not refused.
     SendAnyway => NOTHING.for_movers(Use::Settled),
 
-    // Its messages, and the room for more.
+    // The messages of a mailbox, and its free capacity.
     /// A send takes its place in the order of sends. `Arrive` follows, unless the message is lost or held back.
     Offer => NOTHING.races(Use::Write),
     /// The same where a receive can take messages in either order, which the send only enables.
     Post => NOTHING.races(Use::Give),
-    /// It follows its sender's earlier ones.
+    /// A message follows the earlier messages of its sender.
     Follow => NOTHING.for_movers(Use::Write),
-    /// Its kind depends on the delivery, and comes with the message; so does that of `Receive` and the two after it.
+    /// The kind of access depends on the delivery, and comes with the message. The same holds for the next three verbs.
     Arrive => NOTHING.does(Effects::ARRIVAL),
     /// A receive that waits is a right-mover.
     Receive => NOTHING.does(Effects::DEPARTURE),
@@ -174,7 +175,7 @@ verbs! {
     // A task.
     Spawn => Meaning { commits: true, ..NOTHING.depends(Kind::Spawn).does(Effects::CHANGE) },
     End => NOTHING.races(Use::Give).depends(Kind::End).does(Effects::CHANGE),
-    /// It waited for the end, and so could not have come earlier.
+    /// The op waited for the end of the task, and so could not have come earlier.
     Join => NOTHING.depends(Kind::Join),
     /// A handle is dropped. Whether the task has ended decides only which of the two drops its result.
     Glance => NOTHING.depends(Kind::Read),

@@ -1,5 +1,5 @@
-//! What a task does while it is polled. The door writes the op into the journal, lends its object to the rule, and wakes the tasks that
-//! can tell. How ops wait is the same for all rules, and stands here.
+//! What a task does while it is polled. The [door](super) writes the op into the journal, lends the op's object to its rule,
+//! and wakes the tasks that can see the change. How ops wait is the same for all rules, and is implemented here.
 //!
 //! A granted op that is never polled, as in an abandoned branch of a `select!`, is undone at the end of the step. As in
 //! tokio, the message returns to its place and a send keeps its capacity. A send whose fault was already chosen is
@@ -421,7 +421,7 @@ impl World {
                 {
                     Stage::Dormant
                 }
-                // Its fate is decided when it is really sent.
+                // The message's fate is decided when the message is really sent.
                 (Op::Mailbox(to, MailboxOp::Send(_)), _)
                     if self.state.mailboxes[to].decides_at_send(&self.state.environment) =>
                 {

@@ -1,5 +1,5 @@
-//! The door: the only way to change a state. A task comes through [`World::apply`] (`apply.rs`), the search through [`World::grant`]
-//! (`step.rs`). Here a World is made, looked at, and taken back.
+//! The *door* is the only way to change a state: a task calls [`World::apply`] (`apply.rs`), and the search calls [`World::grant`]
+//! (`step.rs`). This file creates a World, reads it, and undoes its steps.
 
 mod apply;
 mod step;

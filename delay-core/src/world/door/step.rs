@@ -80,7 +80,7 @@ impl World {
         if self.ledger.assumptions.has_movers() {
             self.ledger.phase.mover = self.reduction().mover(task);
             if self.ledger.phase.mover.is_some() {
-                // It must not be aborted first.
+                // The step is a mover only if no other task can abort this task first.
                 self.state.tasks[task].aborted.census(&mut self.ledger.at(Place::process(task)));
             }
         }
@@ -464,7 +464,7 @@ impl World {
         }
         ledger.continue_phase();
         ledger.recorder.accesses.begin_op(ledger.actor());
-        // It is what follows the op that must not show.
+        // Only what follows the op must be invisible to other tasks, not the op itself.
         ledger.inside = None;
         let next = self.perform(slot, 0);
         self.ledger.inside = Some(point);
@@ -598,7 +598,7 @@ impl World {
         task.aborted.set(&mut ledger.at(Place::process(target)));
         task.flags.lingers = lingers;
         task.insert(Op::Turn(Turn::Cancel), site);
-        // It never runs on, whatever its timers do.
+        // The aborted task never runs on, whatever its timers do.
         for slot in task.slots() {
             let pending = &state.tasks[target].pending[slot.index()];
             if let Some(deadline) = pending.op.deadline().filter(|_| !pending.is_blocking()) {

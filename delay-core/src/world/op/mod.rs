@@ -92,7 +92,7 @@ pub enum MailboxOp {
     IsOver,
     /// Sees this number, which the World does not keep.
     See(u64),
-    /// It is an endpoint of a network, whose messages can be duplicated or not.
+    /// Makes the mailbox an endpoint of a network. The flag is true if its messages can be duplicated.
     JoinNetwork(bool),
     /// Binds the endpoint on the actor's node. Answers whether it was free.
     Bind,
@@ -143,11 +143,11 @@ pub enum TaskOp {
     AddHandle,
     /// Answers whether it has ended: then the actor drops its result.
     DropHandle,
-    /// Its result has a destructor, and will not be joined.
+    /// The task's result has a destructor, and the task will not be joined.
     AbandonResult,
-    /// It has a thread of its own, and is none of a runtime.
+    /// The task has a thread of its own, and does not belong to a runtime.
     MakeThread,
-    /// Its end is sent to this mailbox.
+    /// The end of the task will be reported to this mailbox.
     ReportTo(Object),
     /// Tells the explorer something about it.
     Call(u32),
@@ -163,7 +163,8 @@ pub enum OwnOp {
     Spawn,
     /// So many of the next spawns are copies of one task.
     Copies(u32),
-    /// Its future depends on this state alone. Answers false, and changes nothing, while it waits for an op.
+    /// What the actor does from now on depends on this state alone. Answers false, and changes nothing, while the actor
+    /// waits for an op.
     Checkpoint(Fingerprint),
     /// Answers the seed of its next random draw: a function of this seed, its name and how often it drew.
     Draw(u64),
@@ -173,16 +174,16 @@ pub enum OwnOp {
 /// Why a task waits for its turn.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub enum Turn {
-    /// Its start is a step of its own.
+    /// The task's start is a step of its own.
     Start,
     Yield,
     /// An await that never has to wait.
     Ready,
-    /// It was interrupted before an op of this class.
+    /// The task was interrupted before an op of this class.
     Resume(Class),
     /// Code that the engine does not control has woken it.
     Woken,
-    /// It was aborted, and is to be dropped.
+    /// The task was aborted, and is to be dropped.
     Cancel,
     /// An explicit choice, which is resolved before anything else happens.
     Choose(Outcomes),
@@ -332,7 +333,7 @@ pub enum Hint {
     Demand(Key),
     /// The actor has acted on a lazy future's being pending.
     NeedEager,
-    /// It goes on beside its lazy futures, in an order that tokio may not have.
+    /// The actor goes on while its lazy futures are pending, in an order that tokio may not have.
     DoubtLazy,
     /// Answers whether it matters which of two deadlines is the earlier.
     OrdersTimers,
@@ -342,23 +343,23 @@ pub enum Hint {
     IsOvertaken(Slot),
     /// The actor asks how much is left until a time that it has computed.
     Remains(u64),
-    /// It compares equal readings of the clock by different tasks.
+    /// The actor compares equal readings of the clock by different tasks.
     Tie,
-    /// It has panicked, and that is kept for who joins it.
+    /// The actor has panicked, and the panic is kept for the task that joins the actor.
     Panicked,
     /// The actor compares a time that it has computed.
     Compare(u64),
-    /// It polls a timer whose deadline it fixed earlier.
+    /// The actor polls a timer whose deadline it fixed earlier.
     ResumeDeadline,
     /// What it does depends on the time of day.
     TimeOfDay,
     /// The program tells this task from its copies.
     TellApart(Process),
-    /// It asks this task among others, in the order of their spawning.
+    /// The actor checks whether this task has ended, as one of several that it checks in the order of their spawning.
     AskInOrder(Process),
-    /// It may block in the middle of a poll.
+    /// The actor may block in the middle of a poll.
     Threads,
-    /// It has symbolic inputs.
+    /// The actor has symbolic inputs.
     Inputs,
     /// The actor has dropped lost messages when the journal had so many entries. Nothing tells that they were lost.
     DroppedLost(usize),
@@ -379,7 +380,7 @@ pub enum Answer {
     /// A number that other tasks have a say in.
     Value(u64),
     Sent(Message),
-    /// It was sent, and is lost. The sender cannot tell.
+    /// The message was sent, and is lost. The sender cannot tell.
     Lost(Message),
     Received(Message),
     Empty,

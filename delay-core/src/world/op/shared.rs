@@ -75,7 +75,7 @@ pub enum NotifyOp {
     Enable,
     /// The future is complete.
     Heard,
-    /// It is dropped before that.
+    /// The future is dropped before it is complete.
     Unlisten,
     One(End),
     All,
@@ -186,11 +186,11 @@ pub enum Usage {
 /// What becomes of the version of a protected value: a print of what the value is a function of.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub enum Change {
-    /// It was only read.
+    /// The value was only read.
     None,
-    /// It is a function of what it was and of what its writer had seen.
+    /// The new value is a function of the old value and of what the writer had seen.
     Opaque,
-    /// Its content has this print.
+    /// The value's content has this fingerprint.
     Content(Fingerprint),
 }
 

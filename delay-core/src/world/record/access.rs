@@ -93,7 +93,7 @@ impl Kind {
         dependents
     };
 
-    /// It alone, as one of a set: a bit for each kind.
+    /// The set that holds only this kind. A set has one bit for each kind.
     #[inline]
     pub const fn bit(self) -> u32 {
         1 << self as u32
@@ -150,7 +150,7 @@ pub struct Access {
     pub message: Option<Message>,
     /// How many messages fit, for a message that needed room; else 0.
     pub capacity: u32,
-    /// Its sender, if it cannot be taken before that one's earlier messages.
+    /// The message's sender, if the message cannot be taken before that sender's earlier messages.
     pub ordered_by: Option<Process>,
 }
 

@@ -1,7 +1,7 @@
 //! What a task has seen, and what is counted for it: all that its behaviour is a function of.
 //!
-//! It stands apart from the rest of the task's state, which others look at and change: whether they wake it does not depend on what it has
-//! seen, and steps are known by what they look at.
+//! The history is kept apart from the rest of the task's state, which other tasks read and change. Whether they wake the task
+//! does not depend on what the task has seen, and steps are cached by what they read.
 //!
 //! Sampling does not hash histories until an op must become a step of its own, because nothing else in a sample depends
 //! on them. The runs that check determinism do hash them.
@@ -50,7 +50,8 @@ impl History {
         self.initial == self.local.short() as u32
     }
 
-    /// It made a handle that an object tells apart; its number. Those of the set-up are the same in each execution.
+    /// Numbers a new handle of the task, of the kind that an object tells apart. The handles of the set-up are the same in
+    /// each execution.
     pub(in crate::world) fn hand_out(&mut self, in_step: bool) -> u32 {
         let number = self.handed;
         self.handed += 1;

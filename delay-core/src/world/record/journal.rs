@@ -1,7 +1,8 @@
-//! What a task did while it was polled, as data. The door writes it, and learned execution applies it again without the task.
+//! What a task did while it was polled, as data. The door (`world/door/mod.rs`) writes this journal, and learned execution applies
+//! the journal again without the task. A *digest* sums up what an op told the task, if other tasks could influence that.
 //!
-//! Invariant: up to an entry with a digest, what a task does is a function of its state before. What is not makes the recorder force
-//! live execution.
+//! Invariant: up to an entry with a digest, what a task does is a function of its state before. Where that is not so, the recorder
+//! forces live execution.
 
 use crate::world::op::Op;
 use delay_formats::site::Site;
@@ -11,7 +12,7 @@ use delay_formats::site::Site;
 pub struct Entry {
     pub op: Op,
     pub site: Site,
-    /// It was answered with a slot to wait in.
+    /// True if the op was answered with a slot to wait in.
     pub waits: bool,
 }
 

@@ -420,7 +420,7 @@ mod tests {
     fn what_was_taken_makes_room_and_the_order_stays() {
         let mut queue = Messages::new(Object::new(0), ReadSet::default());
         let (mut added, mut taken) = (0, 0);
-        // It grows and shrinks, far past the room for what was taken.
+        // The queue grows and shrinks, far past the space that it keeps for messages that were taken.
         for (adds, takes) in [(10_000, 4_000), (3_000, 8_000), (5_000, 6_000)] {
             for _ in 0..adds {
                 let (message, sender) = (Message(added), Process::BODY);

@@ -134,7 +134,7 @@ pub enum Mask {
 /// A span of virtual time that the program has used.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Wait {
-    /// Its length.
+    /// The length of the span.
     pub nanos: u64,
     /// The sleep or timeout; none for a deadline that was only computed.
     pub site: Option<delay_formats::site::Site>,

@@ -1,6 +1,6 @@
 //! What a step looks at, for the transition cache. The tables, the queues and the lists of waiters note it by themselves.
 //!
-//! They share the read set, since an access through `Index` has nothing but the table at hand.
+//! These containers share the read set, since an access through `Index` has nothing but the table at hand.
 
 use crate::ids::{Message, Object, Process};
 use delay_formats::{
@@ -151,7 +151,7 @@ impl Line {
 pub enum Waits {
     /// A task waits, by one op more.
     Begins(Process),
-    /// It waits by one op less.
+    /// A task waits with one op fewer.
     Ends(Process),
 }
 

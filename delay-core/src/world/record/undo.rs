@@ -159,7 +159,7 @@ impl<I: Id, T: Clone> Table<I, T> {
     #[inline]
     pub(in crate::world) fn add(&mut self, id: I, blank: impl Fn(u32) -> T) -> &mut T {
         while self.items.len() <= id.at() {
-            // It stays when the step is taken back, and its first change is kept like any other.
+            // The blank item stays when the step is undone, and its first change is kept like any other.
             let kept_in = if self.keeper.step == 0 { 0 } else { NEVER };
             self.items.push(Item { kept_in, is_dirty: false, value: blank(self.items.len() as u32) });
         }
@@ -274,7 +274,7 @@ pub struct Kept<T> {
 }
 
 impl<T: Clone> Kept<T> {
-    /// Its fingerprint, which must be a function of the value alone.
+    /// The value's fingerprint. `hash` must be a function of the value alone.
     #[inline]
     pub(in crate::world) fn print(&self, hash: impl FnOnce(&T) -> Fingerprint) -> Fingerprint {
         let print = self.print.get().unwrap_or_else(|| hash(&self.value));

@@ -4,9 +4,10 @@
 //! below it, is a *block*. Exchanging two blocks in all that a state says makes a state with the same futures, up to that exchange, so one of
 //! them is enough. The key of a state (`state/key.rs`) is the same for both, and for no other state.
 //!
-//! It is made by *looking* at prints. A print is a hash of something that mentions names; the look of copy i at it is the same
-//! hash with the names of its own block written as "mine" and those of every other block as "another's"; the outside look has "another's" for
-//! all. Looks are functions of prints, so they are kept beside them, once for each print that is made ([`Views`]). Then with
+//! The key is made by *looking* at prints. A print (`state/fingerprint.rs`) hashes something that mentions names; the look of
+//! copy i at a print is the same hash with the names of its own block written as "mine" and those of every other block as
+//! "another's"; the outside look has "another's" for all. Looks are functions of prints, so they are kept beside them, once for
+//! each print that is made ([`Views`]). Then with
 //! - N(i): the sum of i's looks at the parts of the state that belong to no block, and at what belongs to no part;
 //! - B(i): the sum of i's looks at the parts of block i,
 //!
@@ -47,7 +48,7 @@ use crate::{
 };
 use delay_formats::hash::{Domain, Fingerprint, IdMap};
 
-/// Most prints that are followed.
+/// The maximum number of prints that are followed.
 const FOLLOWED_MAX: usize = 1 << 20;
 
 pub(in crate::world) const UNFOLLOWED: &str =
@@ -83,7 +84,7 @@ pub(in crate::world) enum Summand {
     Same,
     /// Something else to each: it belongs to no block.
     Each(Box<[Fingerprint]>),
-    /// It belongs to the block of this one.
+    /// The part belongs to the block of the copy with this number.
     Own(u32, Fingerprint),
 }
 

@@ -63,7 +63,7 @@ pub(in crate::world) struct Timer {
     pub(in crate::world) task: Process,
     pub(in crate::world) slot: Slot,
     pub(in crate::world) deadline: u64,
-    /// Its task and its place in the code.
+    /// A hash of the timer's task and of its place in the code.
     name: Fingerprint,
 }
 
@@ -474,7 +474,7 @@ impl Time<'_> {
         self.advance(time, true);
     }
 
-    /// It is at least this late. `may_race`: some task reads the clock, and could have done so first.
+    /// Advances the clock to at least `time`. `may_race` is true if some task reads the clock, and could have done so first.
     fn advance(&mut self, time: u64, may_race: bool) {
         self.ledger.progress.has_time_passed |= time > 0 && self.reads_clock();
         self.move_to(time, may_race);

@@ -3,7 +3,7 @@
 //! A fault that may happen does not keep an execution from ending: where nothing else can happen, the first move is that nothing does. A
 //! recovery (a restart that the budget allows, the end of a whole or partial partition) happens at the latest then.
 //!
-//! This process and the clock rank after all tasks, unless the explorer says otherwise. A budget that applies to
+//! This process and the clock are ordered after all tasks, unless the explorer says otherwise. A budget that applies to
 //! nothing is an error, because the test would otherwise pass without having tried the fault. The search knows that
 //! only at its end.
 //!
@@ -29,7 +29,7 @@ use delay_formats::{
     },
 };
 
-/// Most nodes among which partitions are explored: each way to cut them in two is an alternative.
+/// The maximum number of nodes among which partitions are explored: each way to cut them in two is an alternative.
 const PARTITIONED_NODES_MAX: usize = 8;
 
 /// What is constant for a search.

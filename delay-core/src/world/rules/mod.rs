@@ -1,4 +1,5 @@
-//! What each op does, one file for each kind of object. A rule never sees the World.
+//! A *rule* is the state of one kind of object, with the code that applies ops to that state. Each rule has its own file, and never
+//! sees the World.
 //!
 //! The rules of [`shared`] have one object each, and all look alike: a new primitive goes there. The others are the engine's own, and
 //! are lent the tables that they need.

@@ -20,7 +20,7 @@ use delay_formats::{
     hash::{Domain, Fingerprint, IdMap, IdSet},
 };
 
-/// Most bags of shown values that are remembered; what shows another is executed.
+/// The maximum number of combinations of observed values that are remembered. A step that reaches another one runs live.
 const HELD_MAX: usize = 1 << 22;
 
 /// In a history: an input was made, a condition is decided.

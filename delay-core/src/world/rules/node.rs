@@ -288,8 +288,8 @@ impl Nodes {
             )
         });
         self.all.iter().fold(links, |bag, node| {
-            // Its mail and its budget are what its spawner said, which is in `initial`. Histories tell who watches or has a handle.
-            // Its first message counts only with old mail.
+            // A node's `mail` and `budget` come from its spawner, which `initial` covers. Histories tell who watches or has a
+            // handle. `first_message` counts only in the fingerprint of old mail.
             let Node {
                 root,
                 initial,

@@ -1,6 +1,7 @@
 //! A list that is one slice in memory, and whose first item can be removed in constant time.
 //!
-//! The clock keeps its timers in one. Most programs have few timers, and a slice is faster to search and change than a `VecDeque`.
+//! The clock keeps its timers in one. A program usually has few timers, and a slice is faster to search and change than a
+//! `VecDeque`.
 
 use std::ops::Deref;
 

@@ -1,8 +1,8 @@
 //! Durable storage: what is written survives a crash for certain once it was synced.
 //!
 //! A store belongs to a node and a name, and outlives the tasks of its node. On a crash, how many of the writes since the last
-//! sync survive is a decision of the environment: all of them first, then ever fewer. In a cell the last survivor is what it
-//! holds; a log loses from its end, and where the test says so the first lost record may be torn.
+//! sync survive is a decision of the environment: all of them first, then ever fewer. A store of one value holds the last
+//! survivor; a log loses from its end, and where the test says so the first lost record may be torn.
 
 use crate::{
     ids::{Message, Process},
@@ -45,7 +45,7 @@ struct Log {
 struct Written {
     message: Unhashed<Message>,
     id: Fingerprint,
-    /// It took the place of half a record.
+    /// True if this write replaced a torn record.
     was_torn: bool,
 }
 
@@ -155,7 +155,7 @@ impl Disk {
         self.log.peek().unsynced() as u32 * if self.keeps == (Keeps::All { torn: true }) { 2 } else { 1 } + 1
     }
 
-    /// It is left in one of them.
+    /// Leaves the store in one of the states that `ways_to_lose` counts.
     pub(in crate::world) fn lose(&mut self, way: u32, ledger: &mut Ledger) {
         let (store, cx) = (self.id(), &mut self.cx(ledger));
         let log = self.log.amend(cx);

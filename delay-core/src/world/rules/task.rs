@@ -1,4 +1,4 @@
-//! Tasks: how far each has come, the ops that it waits for, and what others do to it. Its history stands apart, in the ledger.
+//! Tasks: how far each has come, the ops that it waits for, and what others do to it. Histories are in `world/cell/ledger.rs`.
 //!
 //! Invariant: a slot is in use from when an op begins to wait until it was polled or given up.
 
@@ -54,7 +54,7 @@ pub struct Task {
     pub(in crate::world) life: Life,
     pub(in crate::world) aborted: Aborted,
     pub(in crate::world) flags: Flags,
-    /// It stands in the middle of a poll.
+    /// True if the task is paused in the middle of a poll.
     pub(in crate::world) is_interrupted: bool,
     pub(in crate::world) pending: Vec<Pending>,
     /// How many of the slots are in use, and how many of these were granted and not polled.
@@ -84,11 +84,11 @@ pub struct Task {
 #[derive(Clone, Copy, Debug, Default, Hash)]
 #[expect(clippy::struct_excessive_bools, reason = "facts that have nothing to do with each other")]
 pub(in crate::world) struct Flags {
-    /// It was aborted, and may go on with lazy ops that are ready.
+    /// True if the task was aborted, but may go on with lazy ops that are ready.
     pub(in crate::world) lingers: bool,
-    /// It has a thread of its own.
+    /// True if the task has a thread of its own.
     pub(in crate::world) is_thread: bool,
-    /// It waits for its futures in the middle of a poll.
+    /// True if the task waits for its futures in the middle of a poll.
     pub(in crate::world) is_parked: bool,
     /// Another task blocks the one thread of their runtime.
     pub(in crate::world) is_held: bool,
@@ -103,7 +103,8 @@ pub struct Pending {
     pub(in crate::world) stage: Stage,
     /// The message that a granted receive took, until it is polled: a future that is dropped before gives it back.
     pub(in crate::world) taken: Option<Queued>,
-    /// Its number among those of its task that wait in the same place of the program: the first that was free when it was asked for.
+    /// The op's number among its task's ops that wait at the same place in the program: the first that was free when it was
+    /// asked for.
     pub(in crate::world) number: u32,
     /// The ops of its task that are ahead of it: it is not granted before them.
     pub(in crate::world) behind: Slots,
@@ -127,7 +128,7 @@ pub(in crate::world) enum Stage {
     Free,
     Waiting,
     Granted(Answer),
-    /// It was granted while its task did not poll it, and gave back what it took. It waits again once it is polled.
+    /// The op was granted while its task did not poll it, and gave back what it took. The op waits again once it is polled.
     Dormant,
     /// The same of a send that keeps its room. It takes effect once it is polled.
     Held,
@@ -342,7 +343,7 @@ impl Task {
         waits && self.in_use == 1 && self.unseen == 0 && self.is_live() && !self.is_aborted()
     }
 
-    /// It begins to wait for an op.
+    /// The task begins to wait for an op.
     #[inline(always)]
     pub(in crate::world) fn insert(&mut self, op: Op, site: Site) -> Slot {
         self.in_use += 1;

@@ -1,4 +1,5 @@
-//! The fingerprint of the whole state, kept incrementally: each task and object has a cached print, made anew only when it is dirty.
+//! The fingerprint of the whole state, kept incrementally. Each task and object has a cached fingerprint, *print* for short,
+//! which is recomputed only when it is dirty.
 
 use super::State;
 use crate::{

@@ -22,7 +22,7 @@ use delay_formats::{
 };
 use std::{collections::BTreeSet, mem};
 
-/// Most lists of messages whose looks are kept; they can be made again, and there are as many as orders of arrival.
+/// The maximum number of message lists whose looks are cached. Looks can be recomputed, and each order of arrival has a list.
 const QUEUES_MAX: usize = 1 << 16;
 
 const MENTION: &str = "one of these tasks has received something from another of them";

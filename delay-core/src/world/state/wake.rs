@@ -1,5 +1,6 @@
-//! Which tasks can run. After an op, the alternatives of those that wait for its object are counted anew, as far as its verbs say that
-//! they can have changed. The actor's are counted when its step settles.
+//! Which tasks can run. After an op, the alternatives of the tasks that wait for its object are counted again, as far as the
+//! op's verbs (`world/cell/verb.rs`) say that they can have changed. The actor's alternatives are counted when its step
+//! settles.
 //!
 //! Saved traces depend on the order in which the explorer hears of tasks.
 

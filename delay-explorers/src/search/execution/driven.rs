@@ -25,7 +25,7 @@ impl Position {
         Self { deviations: finding.deviations.clone(), steps: finding.steps as u32 }
     }
 
-    /// Its first so many steps.
+    /// The position after the first `steps` steps of this one.
     #[must_use]
     pub fn until(&self, steps: u32) -> Self {
         let before = self.deviations.partition_point(|deviation| deviation.step < steps);
@@ -36,7 +36,7 @@ impl Position {
 /// See the module.
 #[derive(Debug)]
 pub struct Driven<'l, 'b> {
-    /// It stands at `at`.
+    /// The live execution, which stands at `at`.
     pub live: &'l mut Live<'b>,
     /// What has happened so far.
     pub at: Position,

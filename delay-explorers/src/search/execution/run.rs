@@ -16,7 +16,7 @@ use std::ops::Range;
 /// How an execution along deviations ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ran {
-    /// It came to its end, as [`Live::status`] says.
+    /// The execution came to its end, as [`Live::status`] says.
     Through(Status),
     /// A deviation asked for more delays than its state has choices, or lies past the end.
     Missing(u32),
@@ -117,7 +117,7 @@ pub(crate) fn deviations_of(live: &mut Live<'_>, explorer: &AnyExplorer) -> Resu
     Ok(driven.at.deviations)
 }
 
-/// Most steps of an execution that are repeated: what differs, differs early.
+/// The maximum number of steps that are repeated: executions that differ do so early.
 const REPEATED_STEPS_MAX: usize = 4_096;
 
 /// Executes the present path twice more. Says where the second does not do what the first did.

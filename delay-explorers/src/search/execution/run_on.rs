@@ -22,7 +22,7 @@ const STEPS_MIN: u64 = 256;
 /// How an execution has stopped.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum RanOn {
-    /// It has ended, or has outlived the longest wait.
+    /// The execution has ended, or has outlived the longest wait.
     FarEnough,
     /// The limit on steps came before the end of this wait.
     StepLimit(Wait),
@@ -43,7 +43,7 @@ impl RanOn {
 /// The rule for one execution.
 #[derive(Debug)]
 pub(crate) struct RunOn {
-    /// Most steps after the deviation.
+    /// The maximum number of steps after the deviation.
     pub(crate) steps_max: u64,
     /// The execution does not stop before this step, whatever the limit.
     pub(crate) until_step: u64,

@@ -15,10 +15,10 @@ use delay_core::{
 };
 use delay_formats::{hash::IdMap, verdict::Deviation};
 
-/// Most executions kept for the audit.
+/// The maximum number of executions that are kept for the audit.
 const HITS_MAX: usize = 256;
 
-/// Most histories whose shapes are remembered; those met later are not compared.
+/// The maximum number of histories whose shapes are remembered. Those met later are not compared.
 const SHAPES_MAX: usize = 1 << 20;
 
 /// Steps an execution is walked on.

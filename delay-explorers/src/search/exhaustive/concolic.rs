@@ -58,7 +58,7 @@ struct Frame {
     choices: u32,
     /// Of the process that moves.
     alternatives: u32,
-    /// It is an explicit choice, which belongs to the step before.
+    /// True if the choice is an explicit one, which belongs to the step before.
     is_choosing: bool,
     needs_delay: bool,
     /// What the processes have seen here.

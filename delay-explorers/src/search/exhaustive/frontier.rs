@@ -15,7 +15,7 @@ pub(super) struct Frame {
     pub(super) choices: u32,
     /// Delays to the last executed transition, or to the first one: n in Figure 5.
     pub(super) delays: u32,
-    /// Its choices cost no delays.
+    /// True if the state's choices cost no delays.
     pub(super) is_free: bool,
 }
 

@@ -9,9 +9,9 @@ pub(super) enum Halt {
     Spent(Spent),
     States,
     Memory,
-    /// It can, after it was saved.
+    /// The search must be saved, and can then go on.
     Save,
-    /// It can, in its next turn.
+    /// The search pauses until its next turn.
     Pause,
     /// A violation, or a lack of splits.
     Found(Box<Conclusion>),

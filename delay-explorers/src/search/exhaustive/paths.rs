@@ -6,7 +6,7 @@
 //! - A node that was left is there only if a frontier entry needs it: itself, or below it.
 //!
 //! A path cannot be stored as process ids, because each worker numbers processes in the order in which it meets them.
-//! Each stratum builds a tree of the paths that it needs and drops the previous tree. The next entry of a frontier is
+//! Each stratum (`ses.rs`) builds a tree of the paths that it needs and drops the previous tree. The next entry of a frontier is
 //! usually only a step or two away from the last.
 
 use delay_formats::verdict::Deviation;

@@ -1,4 +1,4 @@
-//! A stratum of SES, or what is left of one: entries that its workers take up between two meetings.
+//! A stratum of SES (`ses.rs`), or what is left of one: entries that its workers take up between two meetings.
 
 use super::frontier::Frontier;
 use crate::search::sampling::parallel::locked;

@@ -1,17 +1,19 @@
 //! SES: stratified exhaustive search, Figure 5 of the paper.
 //!
-//! Stratum by stratum: the workers take up the entries of the frontier and search on from them within the delay bound
-//! (`worker.rs`); what exceeds it is the next frontier. Between two strata all workers meet.
+//! A *stratum* is the part of the search with one bound on delays. In each, the workers take up the entries of the frontier and
+//! search on from them within the bound (`worker.rs`); what exceeds it is the next frontier. Between two strata all workers meet.
 //!
 //! Workers do not share what they learn. Each has its own execution, reactions and transition cache, because these are
 //! small and sharing them would add a lock or an indirection to every step. So when a worker finds that states must be
 //! told apart more finely, the search restarts with one worker. Other restarts keep all workers, because a racing
-//! mover, a broken symmetry, a premise or a split can be passed to each of them.
+//! mover, a broken symmetry, a premise or a split can be passed to each of them. [`delay_core::world::assume`] explains these
+//! assumptions, and [`delay_core::learned`] the reactions.
 //!
 //! Invariants:
 //! - The frontier is a list: without a cache two entries may share a state, and both matter. One worker takes it up in order.
-//! - A state is expanded by the worker that was the first to insert it. So at exhaustion, without movers, the totals do not depend on
-//!   how many workers there were, or who was faster; what was visited under each bound may.
+//! - A state is expanded by the worker that was the first to insert it. So at exhaustion, without movers
+//!   (`delay-core/src/world/state/reduction.rs`), the totals do not depend on how many workers there were, or who was faster;
+//!   what was visited under each bound may.
 //! - A stopped search leaves everything unvisited reachable from its frontiers.
 //! - A search that is saved on its way ends a round early, and another of the same bound goes on with what is left of it. With one worker
 //!   that is the same search: in the same order.

@@ -1,8 +1,8 @@
 //! The path of a search with all that belongs to its states: the explorer at each, and the delays spent on the way.
 //!
-//! It goes to a state of the frontier that is taken up, and on from there. Going elsewhere costs the steps from where the two ways
-//! part, so states are taken up in an order in which that is near. On the way it notes, in paths of its own, what the next frontier
-//! needs.
+//! The trail leads to the frontier state that the worker has taken up, and on from there. Moving to another state costs the
+//! steps from where the two paths part, so states are taken up in an order that keeps those steps few. On the way the trail
+//! notes, in paths of its own, what the next frontier needs.
 
 use super::{
     audit::Hit,
@@ -25,7 +25,7 @@ use delay_core::{
 };
 use delay_formats::verdict::{Deviation, Divergence, Finding};
 
-/// Most movers in a row. More may be a loop.
+/// The maximum number of movers in a row. More may be a loop.
 const MOVERS_MAX: u32 = 256;
 
 /// See the module.

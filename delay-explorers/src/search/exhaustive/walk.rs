@@ -33,7 +33,7 @@ const LEARNED_COST: u64 = 8;
 /// What a search reads of the states that it comes to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Reads {
-    /// Their fingerprints and choices, which known steps provide.
+    /// The states' fingerprints and choices, which known steps provide.
     Fingerprints,
     /// Also the clock, which only the World has.
     World,

@@ -5,7 +5,7 @@ use delay_core::live::Live;
 use delay_formats::verdict::Deviation;
 use std::collections::VecDeque;
 
-/// Most cut executions that wait to be checked for a dead end. Further ones are not checked.
+/// The maximum number of cut executions that wait to be checked for a dead end. Further ones are not checked.
 const OWING_MAX: usize = 1 << 10;
 
 /// Where the executions of one search were cut.

@@ -59,7 +59,7 @@ pub(super) struct Worker<'s, 'b> {
     stack: Vec<Frame>,
     /// The entries that it had taken and not begun when it paused: of which frontier, and which.
     taken: Option<(u32, Range<usize>)>,
-    /// It pauses once its cost has reached this.
+    /// The worker pauses once its cost has reached this value.
     cost_max: u64,
     /// The cost of re-executions, and how many of those are in it.
     repeated: (u64, u64),
@@ -437,7 +437,7 @@ impl<'s, 'b> Worker<'s, 'b> {
         }
         let is_due = self.coverage.transitions.is_multiple_of(LOOK);
         if is_due && self.trail.walk.ops() >= LONG_STEPS.into() {
-            // It may never end.
+            // The execution may never end, so its length is noted now.
             self.coverage.longest = self.coverage.longest.max(self.trail.walk.ops());
         }
         let Self { meter, coverage, told, waiting, .. } = self;

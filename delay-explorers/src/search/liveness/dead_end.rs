@@ -46,7 +46,7 @@ const STEPS_MIN: u32 = 1 << 12;
 /// Timers are collected over so many steps, since a loop waits for its timer only in a part of each round.
 const ROUND: u32 = 32;
 
-/// Most explicit choices in a row that a walk makes while another task could run.
+/// The maximum number of explicit choices in a row that a walk makes while another task could run.
 const UNFAIR_MAX: u32 = 128;
 
 /// The steps after which a long execution is first checked for any dead end.
@@ -77,7 +77,7 @@ impl Temper {
 /// Walks of one program.
 #[derive(Debug)]
 pub struct Walks<'w, 'b, 'm> {
-    /// It is not watched.
+    /// The live execution. [`Live::watch`] must be off.
     pub live: &'w mut Live<'b>,
     /// The one that positions deviate from.
     pub explorer: &'w AnyExplorer,

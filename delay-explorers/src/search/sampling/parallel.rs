@@ -99,7 +99,7 @@ impl<'b, 'm> Worker<'b, 'm> {
 
 /// How one sample went.
 pub(crate) enum Sample {
-    /// It is counted.
+    /// The sample was taken, and is counted.
     Taken,
     /// The last execution violated something.
     Found(Vec<Deviation>),

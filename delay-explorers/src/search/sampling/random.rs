@@ -19,7 +19,7 @@ use delay_formats::{coverage::Coverage, settings::Settings, verdict::Stop};
 /// The shape of a random walk.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Walk {
-    /// It is cut after so many choices.
+    /// The walk is cut after this many choices.
     pub(crate) depth: u32,
     /// One in so many choices is uniform. The others are the explorer's.
     pub(crate) one_in: usize,

@@ -2,6 +2,7 @@
 //!
 //! A sample with d delays: run without a delay, put one delay at a uniform position, run again, put the next at a
 //! uniform position at or after it, and so on. Every run on the way is an execution and is checked as one.
+//! The samples with d delays are *stratum* d.
 //!
 //! Differs from Figure 7:
 //! - only positions where a further choice exists are drawn, so no delay is spent in vain and the bound is 1/U^d;

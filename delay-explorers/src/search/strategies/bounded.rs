@@ -56,7 +56,7 @@ struct Window<'s, 'b> {
     length: u32,
     /// The program as other strategies run it, with the test's `max_steps`.
     program: Program<'b>,
-    /// It has the splits that the search without them has lacked.
+    /// True if the window runs with the splits that the search without splits has lacked.
     is_split: bool,
     search: Box<dyn Resumable<'s> + 's>,
     coverage: Coverage,
@@ -88,7 +88,7 @@ impl<'s, 'b: 's> Bounded<'s, 'b> {
         let mut cut = program;
         cut.options.max_steps = length;
         let search = turns::start(cut, &shared.explorer, &self.settings, Some(Cuts::default()));
-        // It takes turns with the others from now on, and does not catch up with them.
+        // The new window takes turns with the others from now on, and does not catch up with them.
         let steps = self.windows.iter().filter(|it| it.stop.is_none()).map(|it| it.steps).min().unwrap_or(0);
         let coverage = Coverage::new(&self.settings);
         Window { length, program, is_split: grain == Grain::Racing, search, coverage, stop: None, steps }

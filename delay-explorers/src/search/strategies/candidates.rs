@@ -17,7 +17,7 @@ use delay_formats::{
 /// A place on a node is looked at the first so many times that it is reached. Later visits seldom offer a new kind of deviation.
 const VISITS_MAX: u32 = 32;
 
-/// Most alternatives of one process that are tried at one step, beside the cuts of the running node's own links.
+/// The maximum number of alternatives of one process that are tried at one step, beside the cuts of the running node's own links.
 const ALTERNATIVES_MAX: u32 = 16;
 
 /// One deviation.

@@ -1,6 +1,7 @@
 //! SES with the test's own settings: the only strategy that can visit every state, and that finds fair loops.
 //!
-//! It starts with the cheapest assumptions. It starts again with the splits that it found missing, and with movers once the program turns out to be large.
+//! The strategy starts with the cheapest assumptions. It restarts with the splits that it found missing, and with movers
+//! (`delay-core/src/world/state/reduction.rs`) once the program turns out to be large.
 
 use super::{Ended, Facts, Resources, Strategy, Turn, scheduler::shares_statics, shared::Shared};
 use crate::{
@@ -24,7 +25,7 @@ const SMALL_STATES: u64 = 1 << 12;
 /// The other explorers of the portfolio each get one part in so many of the cache.
 const CACHE_PARTS: u64 = 8;
 
-/// Most steps of the search for a failure with fewer delays.
+/// The maximum number of steps of the search for a failure with fewer delays.
 const FEW_DELAYS_STEPS: u64 = 1 << 17;
 
 /// See the module.

@@ -1,8 +1,8 @@
 //! Random incidents (`sampling/incident/`) as a strategy. Each one is a trial (`trial.rs`), and some outlive the longest wait.
 //!
 //! A test with `max_delays` has the strategy twice: once within the bound, and once beyond it. The samples beyond the bound keep
-//! their splits and premises to themselves, because those change what a delay is. The harness judges their failures while the
-//! search waits (`risk.rs`).
+//! their splits and [premises](delay_core::world::assume) to themselves, because those change what a delay is. The harness judges
+//! their failures while the search waits (`risk.rs`).
 
 use super::{
     Ended, Strategy, Turn,
@@ -73,7 +73,7 @@ impl Series {
         if premises.reads_clock {
             *splits = splits.everywhere(Class::Due);
         }
-        // It also leaves a backlog, each message of which can restart the execution (`execution/restarts.rs`).
+        // A pause also leaves a backlog, each message of which can restart the execution (`execution/restarts.rs`).
         if self.restarts > RESTARTS_MAX + self.number {
             *splits = splits.everywhere(Class::Begin).everywhere(Class::Ready);
         }

@@ -16,10 +16,12 @@
 //!
 //! Terms:
 //! - The *lead* is the exhaustive search with the test's own explorer. The result describes its coverage first.
-//! - A *split* is a preemption point inside a poll. Searches start without any, and report the ones that they find missing.
+//! - For *splits*, preemption points inside a poll, see `delay-core/src/world/assume/splits.rs`. Searches start without any, and
+//!   report the ones that they find missing.
 //! - A *grain* is one set of splits with which samples run (`shared.rs`).
-//! - A *mover* is a step that commutes with all others, so the exhaustive search tries no other order before it.
-//! - A *lane* is a further core that takes samples (`lanes.rs`).
+//! - For *movers*, the steps before which the exhaustive search tries no other order, see
+//!   `delay-core/src/world/state/reduction.rs`.
+//! - For *lanes*, which take samples on further cores, see `lanes.rs`.
 //!
 //! Invariants:
 //! - Turns are counted in steps. The clock only ends the search, so a longer budget runs every schedule that a shorter one does.
@@ -53,8 +55,8 @@
 //!
 //! Each strategy has its own splits, because most bugs are found soonest without any. The exhaustive strategy starts
 //! without splits, and samplers divide their steps among three grains: no splits, those that some strategy has lacked,
-//! and all splits. A refuted premise, or a finding that tokio cannot show, starts all strategies again
-//! (`crates/model/delay-harness/src/harness/plan/refine.rs`).
+//! and all splits. A refuted [premise](delay_core::world::assume), or a finding that tokio cannot show, starts all strategies
+//! again (`crates/model/delay-harness/src/harness/plan/refine.rs`).
 
 mod baseline;
 mod bounded;

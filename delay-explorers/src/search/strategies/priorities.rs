@@ -57,7 +57,7 @@ impl Priorities {
     }
 }
 
-/// Most steps of the sample with this number.
+/// The maximum number of steps of the sample with this number.
 fn length(shared: &Shared<'_, '_>, number: u64) -> u32 {
     let (shortest, longest) = ENDLESS_STEPS;
     match shared.facts.default_steps {

@@ -1,4 +1,4 @@
-//! What all strategies that sample have in common: they divide their steps among the program's grains.
+//! What all strategies that sample have in common: they divide their steps among the program's [grains](super).
 
 use super::{
     Ended, Strategy, Turn,

@@ -1,5 +1,5 @@
-//! The one loop over strategies. The baseline runs first, in a cluster by turns with incidents. Then the strategy that is furthest behind its
-//! share of the steps gets the next turn.
+//! The one loop over strategies. The baseline runs first, in a [cluster](super) by turns with incidents. Then the strategy that is
+//! furthest behind its share of the steps gets the next turn.
 
 use super::{
     Ended, Entry, Facts, Judge, Part, Resources, Samplers, baseline::Baseline, entry, lanes, lead, sampling,
@@ -23,7 +23,7 @@ const TURN_MIN: u64 = 512;
 /// Later turns add one part in so many to a strategy's steps, so that pausing costs ever less.
 const TURN_PARTS: u64 = 8;
 
-/// The steps that the exhaustive search of a program that ends gets before the turns begin. Most tests are done within them.
+/// The steps that the exhaustive search of a program that ends gets before the turns begin. A test usually needs no more.
 const HEAD_START: u64 = 1 << 14;
 
 /// The steps for each unit of weight that a strategy gets before the search ends early, or at `max_states`.

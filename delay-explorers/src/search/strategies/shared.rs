@@ -50,7 +50,7 @@ pub struct Resources<'s> {
 
 /// See the module.
 pub(super) struct Shared<'s, 'b> {
-    /// The program with as few splits as all strategies need. Most bugs are found soonest in it.
+    /// The program with as few splits as all strategies need. Bugs are usually found soonest in this program.
     pub(super) program: Program<'b>,
     pub(super) explorer: AnyExplorer,
     pub(super) settings: Settings,

@@ -36,7 +36,7 @@ use delay_formats::{
 pub(super) enum Interruption {
     Spent(Spent),
     Found(Finding),
-    /// It restarts too often without these splits, for example in the backlog after a stall.
+    /// The execution restarts too often without these splits, for example in the backlog after a stall.
     Restarts(Box<Splits>),
 }
 

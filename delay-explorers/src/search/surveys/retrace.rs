@@ -24,14 +24,14 @@ use delay_formats::{
 };
 use std::collections::BTreeMap;
 
-/// Most executions in all, and for one turn.
+/// The maximum number of executions in all, and for one turn.
 const TRIES_MAX: u32 = 64;
 const TRIES_OF_A_TURN: u32 = 8;
 
-/// Most deviations that are repeated by their virtual times.
+/// The maximum number of deviations that are repeated by their virtual times.
 const TIMED_MAX: usize = 4;
 
-/// Most steps that stand for one turn.
+/// The maximum number of steps that stand for one turn.
 const STEPS_MAX: u32 = 1 << 10;
 
 /// The events of each task, by its name.
@@ -48,11 +48,11 @@ struct Turn {
 /// What is known of a finding in doubt.
 #[derive(Debug)]
 pub struct Lead {
-    /// Its choices, which mean little under other splits.
+    /// The finding's choices, which mean little under other splits.
     pub path: Vec<Choice>,
     /// What it has ended in.
     pub violation: Violation,
-    /// Its steps that deviate from the explorer's order.
+    /// The finding's steps that deviate from the explorer's order.
     deviations: Vec<Cue>,
     turns: Vec<Turn>,
     deeds: Deeds,

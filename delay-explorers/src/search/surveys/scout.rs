@@ -29,19 +29,20 @@ use delay_formats::{
     verdict::{DeadEnd, Deviation, Finding, Forever, Goal, Violation},
 };
 
-/// Most executions and steps of a survey. A `select!` that each execution reaches hides its random order with probability 2^-32.
+/// The maximum numbers of executions and steps of a survey. A `select!` that each execution reaches hides its random order
+/// with probability 2^-32.
 const SURVEYED_MAX: u64 = 32;
 const SURVEYED_STEPS_MAX: u64 = 1 << 13;
 
-/// Most steps of all walks near a path.
+/// The maximum number of steps of all walks near a path.
 const NEAR_STEPS_MAX: u64 = 1 << 14;
 
-/// Most steps of one execution, so that one that never ends leaves some to others.
+/// The maximum number of steps in one execution, so that an endless execution leaves some steps to the others.
 const STEPS_MAX: u32 = 1 << 10;
 
 fn scout<'b, 's>(mut program: Program<'b>, context: &Context<'s, '_>) -> Worker<'b, 's> {
     program.options.max_steps = program.options.max_steps.min(STEPS_MAX);
-    // It counts steps, of which these executions have others.
+    // The temperature is a count of steps, and these executions count their steps differently.
     program.options.temperature = None;
     Worker::new(program, context.settings, &context.budget)
 }

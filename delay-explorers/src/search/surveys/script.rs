@@ -10,7 +10,7 @@ use delay_core::{
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Cue {
     pub(crate) choice: Choice,
-    /// It is the outcome of an explicit choice.
+    /// True if the step is the outcome of an explicit choice.
     pub(crate) is_outcome: bool,
     /// The virtual time before the step.
     pub(crate) time: u64,

@@ -78,7 +78,7 @@ impl Alarm {
         alarm
     }
 
-    /// Its thread ends.
+    /// Frees the alarm for reuse, because its thread ends.
     pub(in crate::live) fn give_back(&self) {
         let _no_tick = all();
         self.clear();
@@ -97,7 +97,7 @@ impl Alarm {
         self.age.store(0, Relaxed);
     }
 
-    /// Its seconds count from now, if it was patient.
+    /// If the alarm was patient, makes it an ordinary one whose seconds count from now.
     pub(in crate::live) fn end_patience(&self) {
         if self.is_patient.load(Relaxed) {
             self.set(self.seconds.load(Relaxed), false);

@@ -51,7 +51,8 @@ impl Seat {
         Some(Self(loan))
     }
 
-    /// Its call is never resumed. The lender ends, and its storage stays: the queue of a lock may still point there.
+    /// Gives up a seat whose call is never resumed. The lender ends, and its storage stays: the queue of a lock may still point
+    /// there.
     pub(in crate::live) fn abandon(self) {
         self.0.state.store(ABANDONED, Ordering::Release);
     }
@@ -116,7 +117,7 @@ fn register() -> usize {
 }
 
 /// # Safety
-/// It is the register of a thread that lives, and that nothing else runs as.
+/// `value` must be the thread register of a thread that is alive, and that nothing else runs as.
 unsafe fn set_register(value: usize) {
     // SAFETY: the caller's. The kernel says whether a program may set it without a system call.
     unsafe {

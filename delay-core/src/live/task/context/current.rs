@@ -18,14 +18,15 @@ use std::{
 /// The payload with which a poll is unwound.
 pub struct Unwound;
 
-/// It needs no destructor, so that no op has to ask whether its thread is ending: an execution is put in place and taken out again.
+/// The thread's present execution. The type needs no destructor, so that no op has to ask whether its thread is ending:
+/// an execution is put in place and taken out again.
 struct Current {
     context: RefCell<ManuallyDrop<Option<Box<Context>>>>,
     /// The engine itself is waking a leaf of this process.
     waking: Cell<Option<Process>>,
     /// The process being polled.
     polling: Cell<Option<Process>>,
-    /// It woke itself.
+    /// True if the process being polled woke itself.
     self_woken: Cell<bool>,
     /// A panic on this thread is the program's and is kept for the report instead of being printed.
     quiet: Cell<bool>,

@@ -15,7 +15,8 @@ pub struct Polling {
     /// The slots of the futures that it has left pending. One that is dropped stays in, although another may get its slot.
     pub asked: Slots,
     pub left: Left,
-    /// It is in the first poll of a biased `select!`. A timer that runs out later can lose: the task may be slow between two branches.
+    /// True in the first poll of a biased `select!`. A timer that runs out later can lose: the task may be slow between two
+    /// branches.
     pub is_biased: bool,
     /// Ops that it has performed without waiting, and grants that it has seen.
     pub ops: u32,
@@ -28,11 +29,11 @@ pub struct Polling {
     pub has_timed_out: bool,
     /// Futures that were ready in it, which tokio counts against its cooperative budget.
     pub(crate) spent: u32,
-    /// It has no such budget now.
+    /// True if the task has no cooperative budget now.
     pub is_unconstrained: bool,
-    /// It is in `block_in_place`.
+    /// True if the task is in `block_in_place`.
     pub is_in_place: bool,
-    /// It is in a branch of a `select!` that may begin with any.
+    /// True if the task is in a branch of a `select!` that may poll any branch first.
     pub is_shuffled: bool,
     /// A `yield_now` has returned in it.
     pub has_yielded: bool,
@@ -40,7 +41,7 @@ pub struct Polling {
     pub(crate) stalls: u8,
     pub(crate) yields: u8,
 
-    /// Its next atomic operation is another try of the last.
+    /// True if the task's next atomic operation is a retry of the last one.
     pub(crate) retries: bool,
     /// Values are being shown, which only some executions do. What that does to memory is no op.
     pub(crate) is_showing: bool,

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 struct Branch {
     site: Site,
     seen: [bool; 2],
-    /// It has depended on an input.
+    /// True if the comparison has depended on an input.
     is_open: bool,
 }
 

@@ -241,7 +241,7 @@ impl Context {
                 if !self.inputs.noticed.gaps[Gap::Solver as usize].contains(&place(site)) {
                     self.inputs.noticed.discarded.insert(place(site));
                 }
-                // It ends the step, and is never reported.
+                // This violation only ends the step, and is never reported.
                 self.violate(Violation::Refused { message: "an assumption fails".to_owned() });
                 return false;
             }

@@ -1,5 +1,6 @@
-//! The rule of a channel with one reader and room, while nothing is recorded. It does what the general rule and the door do, but does
-//! not ask what has only one answer. The tests `ground_truth` compare the two.
+//! The rule of a channel with one reader and free capacity, while nothing is recorded. This fast path does what the general
+//! rule and the door (`world/door/mod.rs`) do, but skips the checks that can have only one answer. The tests `ground_truth`
+//! compare the two.
 //!
 //! The duplicated logic skips dozens of checks in each step. Learned steps never take the fast path, so every test that
 //! compares live with learned execution also checks it.
@@ -31,9 +32,9 @@ pub const FAST_SLOT: Slot = Slot(0);
 pub enum After {
     /// The task took another message, and is to be polled again.
     Took,
-    /// It waits for a message, or to send one: the step is over, and settled.
+    /// The task waits to receive or to send a message: the step is over, and settled.
     Settled,
-    /// It does not take the fast path.
+    /// The task does not take the fast path.
     Outside,
 }
 

@@ -35,11 +35,11 @@ pub struct Mailbox {
     pub(in crate::world) senders: Senders,
     pub(in crate::world) closed: Closed,
     pub(in crate::world) host: Host,
-    /// It is an endpoint of a network, which may do things to its messages.
+    /// True if the mailbox is an endpoint of a network, which may inject faults into its messages.
     pub(in crate::world) is_networked: bool,
-    /// Its messages can be duplicated.
+    /// True if the mailbox's messages can be duplicated.
     copies: bool,
-    /// It is a channel: what is sent is there, and is received in that order.
+    /// True if the mailbox is a FIFO channel: messages arrive as they are sent, and are received in that order.
     pub(in crate::world) is_straight: bool,
     /// The task that last waited to receive from it.
     pub(in crate::world) reader: Option<Process>,

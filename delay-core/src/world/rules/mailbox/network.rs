@@ -32,11 +32,11 @@ const OF_HEADS: [Kind; 3] = [Kind::Drop, Kind::Duplicate, Kind::Delay];
 pub(super) enum Fate {
     AheadOf(u32),
     Lost,
-    /// It arrives twice, at once.
+    /// The message arrives twice, at once.
     Twice(u32, u32),
-    /// It arrives, and a copy is held back.
+    /// The message arrives, and a copy is held back.
     AgainLater(u32),
-    /// It is held back.
+    /// The message is held back.
     Late,
 }
 
@@ -96,7 +96,7 @@ impl Mailbox {
         let may_crash = match *self.host.peek() {
             // One that is down may start again.
             (_, Some(root)) => environment.may_crash(root) || !environment.nodes[root].is_up.peek(),
-            // It may yet be bound on any node.
+            // An unbound endpoint may yet be bound on any node.
             (is_bound, None) => !is_bound,
         };
         !self.decides_at_send(environment) && !may_crash
@@ -337,7 +337,7 @@ impl Mailbox {
         is_free
     }
 
-    /// Its node has crashed.
+    /// Unbinds the endpoint, because its node has crashed.
     pub(in crate::world) fn unbind(&mut self, mail: Mail, cx: &mut Cx<'_>) {
         self.host.amend(cx).0 = false;
         self.closed.force(false, cx);

@@ -1,5 +1,5 @@
-//! A gate: what the World knows of something that threads share. Like a futex, it is a word that tasks can block on; `delay::stdlib`
-//! gives the bits their meaning. There is no queue: the task that is granted first goes first.
+//! A *gate* is what the World knows of something that threads share. Like a futex, a gate is a word that tasks can block on;
+//! `delay::stdlib` gives the bits their meaning. There is no queue: the task that is granted first goes first.
 //!
 //! `const fn new` cannot reach the World, so a gate is made at its first use and named after its first user. That name is no function of
 //! another user's history, so nothing here can be learnt.

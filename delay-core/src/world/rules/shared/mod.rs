@@ -2,9 +2,9 @@
 //!
 //! # Adding a primitive
 //!
-//! A primitive is a *rule* in the engine, and a type in `delay-api` that calls it. The rule keeps its state in *cells*,
-//! and a cell reports each use of it. Undo, the journal, races, reduction, waking and the fingerprint follow from those
-//! reports, so you write none of them.
+//! A primitive is a [rule](super) in the engine, and a type in `delay-api` that calls it. The rule keeps its state in
+//! [cells](crate::world::cell), and a cell reports each use of itself. Undo, the journal, races, reduction, waking and
+//! the fingerprint follow from those reports, so you write none of them.
 //!
 //! ## 1. Name its ops
 //!
@@ -126,7 +126,7 @@ trait Rule: Clone + Hash {
     type Op: Copy;
     /// Only [`Cx::hand_over`] makes a waiter ready, so a change need not wake the others.
     const HANDS_OVER: bool = false;
-    /// It is made at its first use, so other tasks may know it before its creator does.
+    /// True if the object is made at its first use, so that other tasks may know it before its creator does.
     const IS_PUBLIC: bool = false;
 
     /// How an op waits; none for one that does not.
@@ -178,9 +178,9 @@ pub(in crate::world) enum Wait {
     Announced,
     /// The same for one that stays true until its own task acts.
     News,
-    /// It takes something when it is granted, and its handle gives that back if need be.
+    /// The op takes something when it is granted, and its handle gives that back if need be.
     Claim,
-    /// It is granted an attempt, which succeeds or joins the object's queue. From there only [`Cx::hand_over`] makes it ready.
+    /// The op is granted an attempt, which succeeds or joins the object's queue. Only [`Cx::hand_over`] makes a queued op ready.
     Queue,
 }
 

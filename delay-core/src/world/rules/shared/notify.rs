@@ -30,12 +30,12 @@ struct Line {
 /// Where a future stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 enum Stand {
-    /// It has not asked.
+    /// The future has not yet asked for a notification.
     Idle,
     Queued,
-    /// It was chosen from this end, and passes that on if it is dropped.
+    /// The future was chosen from this end of the queue, and passes the notification on if it is dropped.
     Chosen(End),
-    /// It was reached together with all others.
+    /// The future was notified together with all others.
     Reached,
 }
 
@@ -46,7 +46,7 @@ impl Rule for Notify {
         (op == NotifyOp::Notified).then_some(Wait::Claim)
     }
 
-    /// It can make its attempt, or see that it was notified.
+    /// True if the future can make its attempt, or see that it was notified.
     fn is_ready(&self, _: NotifyOp, look: &mut Look) -> bool {
         self.listeners.look(look) != Stand::Queued
     }

@@ -57,7 +57,7 @@ impl Rule for Semaphore {
     }
 
     fn is_ready(&self, _: SemaphoreOp, look: &mut Look) -> bool {
-        // It can always make its attempt. What comes of that depends on the permits.
+        // An acquire can always make its attempt. The result depends on the permits.
         self.permits.look(look);
         true
     }
@@ -130,7 +130,7 @@ impl Rule for Semaphore {
     fn cancel(&mut self, op: SemaphoreOp, was_granted: bool, cx: &mut Cx<'_>) {
         let waiter = cx.waiter();
         if was_granted {
-            // Its task has not seen them, so it is as if it had not asked.
+            // The task has not seen the permits, so the effect is as if it had never asked.
             self.let_go(waiter.task, Self::mark(op));
             return self.permits.exclusive(cx).add(Self::mark(op), cx);
         }

@@ -17,7 +17,7 @@ pub(in crate::world) struct Watch {
     version: Var<Fingerprint>,
     /// Whether each has a change to see.
     receivers: Roster<bool>,
-    /// It counts as one receiver more.
+    /// True if the value itself counts as one more receiver.
     is_held: Var<bool, RECEIVERS>,
     senders: Senders,
 }

@@ -121,7 +121,7 @@ impl<const KEY: usize, const WORDS: usize> Slots<KEY, WORDS> {
     /// Adds empty slots. Nothing has changed if the system refuses the memory.
     ///
     /// # Errors
-    /// It does.
+    /// The system refuses the memory.
     pub fn grow(&mut self, more: usize) -> Result<(), TryReserveError> {
         let before = self.0.len();
         self.0.try_reserve_exact(more)?;

@@ -24,7 +24,7 @@
 //! class anyway. Where classes do look alike to the tasks, undoing learned steps costs as much as the executions that
 //! it saves.
 //!
-//! It uses source sets instead of wakeup trees, so that a state that waits for a higher bound stores processes instead
+//! The search uses source sets, not wakeup trees, so that a state that waits for a higher bound stores processes instead
 //! of sequences. The price is that an execution may be abandoned midway. Do not use weak initials of sleeping steps to
 //! reverse a race, because without wakeup trees that loses classes (`last_zero` in `tests/search/reduction/bounds.rs`).
 //!
@@ -246,7 +246,7 @@ impl<'s, 'b> Dpor<'s, 'b> {
             return Err(self.violated());
         }
         if !opens && self.tree.sleeps_as(&unit) {
-            // Its races are not seen here, so for these outcomes another process has to come first.
+            // The races of a sleeping unit are not seen here, so for these outcomes another process has to come first.
             self.tree.want_all(unit.from);
             self.coverage.asleep += 1;
             self.spare = Some(explorer);

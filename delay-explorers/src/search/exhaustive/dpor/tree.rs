@@ -44,7 +44,7 @@ struct Begun {
 struct Outline {
     /// A bit for each place at which something depends on the order; several places may have one.
     places: u64,
-    /// It keeps others from doing what they wait for.
+    /// True if the step aborts an op that another task waits for, or the whole task.
     takes_away: bool,
 }
 
@@ -121,7 +121,7 @@ pub(super) struct State {
     pub(super) unit: Option<Unit>,
     /// What was touched since that began.
     so_far: Vec<Access>,
-    /// Its races: their other order has to lead to what the choice touches, too, which is seen when it is made.
+    /// The races of `unit`. Their reverse order must also lead to what the choice touches, which is seen when the choice is made.
     pub(super) races: Vec<Race>,
     /// The steps of all processes are to be made from here.
     pub(super) wants_all: bool,

@@ -111,7 +111,7 @@ impl Graph {
     pub(super) fn add_edge(&mut self, from: Number, edge: Edge) {
         let edges = &mut self.states[from as usize].edges;
         if !edges.contains(&edge) {
-            // Most states have few, and there are millions.
+            // A state usually has few edges, and there are millions of states.
             edges.reserve_exact(1);
             edges.push(edge);
             self.edges += 1;

@@ -48,7 +48,7 @@ impl<'g> Component<'g> {
         sets.into_iter().flat_map(|set| self.graph.demands(set)).copied().collect()
     }
 
-    /// Its states to which a fair loop can come, given what its edges meet.
+    /// The component's states that a fair loop can visit, given the demands that the component's edges meet.
     fn fair_states(&self, met: &BTreeSet<Demand>) -> Vec<Number> {
         let is_met = |demand: &Demand| !demand.is_strong() || met.contains(demand);
         let is_fair = |state: &Number| {

@@ -16,7 +16,7 @@ use delay_core::{
 use delay_formats::hash::{Domain, Fingerprint};
 use std::collections::BTreeSet;
 
-/// Most edges of a random graph: all their subsets are tried.
+/// The maximum number of edges in a random graph: all their subsets are tried.
 const EDGES_MAX: usize = 10;
 
 fn demand(number: usize) -> Demand {

@@ -89,7 +89,7 @@ pub(super) enum Target {
     Head(u64),
     /// A lock, or another object that is not a mailbox.
     Shared(u64),
-    /// It only shows once the step is made.
+    /// The target is known only once the step is made.
     Unknown,
 }
 

@@ -23,7 +23,7 @@ use pace::Pace;
 const SHORT: u32 = 32;
 const LONG: u32 = 128;
 
-/// Most steps of an execution that is kept.
+/// The maximum number of steps in an execution that is kept.
 pub(crate) const KEPT_STEPS_MAX: u32 = 1 << 12;
 
 /// See the module.

@@ -11,7 +11,7 @@ use delay_core::{
 };
 use delay_formats::hash::IdMap;
 
-/// Most departures that a sample expects.
+/// The maximum number of departures that a sample makes on average.
 const DEPARTURES_MAX: usize = 8;
 
 /// After a condition has held, the first departure comes within so many steps.
@@ -50,7 +50,7 @@ impl Pace {
             departs_at: u64::from(from) + random.below(SOON).min(random.below(SOON)) as u64,
             shuffles: random.below(2) == 0,
             stalled: Vec::new(),
-            // Most samples leave their faults unrepaired, for later samples to build on.
+            // Two samples in three leave their faults unrepaired, for later samples to build on.
             heals: random.below(3) == 0,
             recovers_at: u64::from(from) + span(length, random),
             bounces: false,

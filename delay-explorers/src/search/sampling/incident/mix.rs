@@ -6,7 +6,7 @@ use delay_core::{
 };
 use std::ops::Range;
 
-/// Most incidents begin within so many steps.
+/// An incident usually begins within this many steps.
 const START_MAX: u32 = 64;
 
 /// The steps in which conditions begin, and the most steps for which they last after that.
@@ -31,7 +31,7 @@ const PAUSES: [u32; 4] = [0, 3, 6, 12];
 const SLOW_LINKS: [u32; 4] = [0, 12, 32, 32];
 const MESSAGE_FAULTS: [u32; 2] = [4, 12];
 
-/// Most incidents that are long enough have a rolling outage, which stays at one host for about so many steps.
+/// Two in three incidents that are long enough have a rolling outage, which stays at one host for about this many steps.
 const OUTAGE_STEPS: [u32; 2] = [8, 24];
 
 /// The longest duration of a condition, in halves of one of the program's waits.

@@ -26,7 +26,7 @@ use mix::Mix;
 pub(crate) use mix::Waits;
 use rolling::Rolling;
 
-/// Most conditions that begin before one step.
+/// The maximum number of conditions that begin before one step.
 const ATTEMPTS_MAX: u32 = 3;
 
 /// Says which choices the bound on delays still allows.

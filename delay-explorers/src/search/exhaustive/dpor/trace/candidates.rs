@@ -1,6 +1,6 @@
 //! Earlier events that matter to a new one: those it depends on, and choices it would have changed.
 //!
-//! The accesses to a place stand in three lanes, each in its order, so that what cannot matter is not walked over.
+//! The accesses to a place are kept in three ordered lists, its *lanes*, so that accesses that cannot matter are skipped.
 
 use super::{Lanes, Noted, Race, Trace};
 use delay_core::world::record::access::{Access, Kind};

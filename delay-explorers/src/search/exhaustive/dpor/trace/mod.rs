@@ -12,7 +12,7 @@
 //! Invariant: a row has, for each process, one more than the number of its last event that happens before, 0 if none does.
 //!
 //! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017).
-//! Differs: choices among messages, and rooms in mailboxes, whose order matters only by number.
+//! Differs: choices among messages, and free slots in mailboxes, whose order matters only by number.
 
 mod candidates;
 #[cfg(test)]
@@ -47,9 +47,9 @@ pub(in crate::search) struct Event {
 pub(in crate::search) enum Stands {
     /// Nothing.
     Alone,
-    /// It was taken inside the same step.
+    /// The event was taken inside the same step.
     Inside,
-    /// It is the choice that the one before led to.
+    /// The event is the choice that the previous event led to.
     Chosen,
 }
 
@@ -60,7 +60,7 @@ struct Noted {
     event: u32,
     /// One more than the number of the access before in its lane.
     before: u32,
-    /// Its number in the lane, from 1, where that matters: of sends, and of takes.
+    /// The access's number in its lane, from 1, where that matters: for sends and for takes.
     number: u32,
     /// The kinds that its place had before.
     kinds: u32,
