@@ -1,4 +1,5 @@
-//! `cargo delay`: builds test binaries, finds the delay tests and observers in them, runs each in a process of its own and reports.
+//! The command `cargo delay`. It builds test binaries, finds the tests and observers in them, runs each in a process of its own,
+//! and reports the results. Start with `command/test.rs`, which is `cargo delay test`.
 //!
 //! The folders are layers, which `ARCHITECTURE.md` lists, and no module imports one that imports it (`tests/tidy/cycles.rs`).
 //! A run passes through `cli`, `build` (with `model` or `unchanged`), `suite`, `run`, `report` and `exit`, in that order.

@@ -1,4 +1,5 @@
-//! Builds the test binaries with `cargo test --no-run`, and gathers what a process of each needs: directory and environment.
+//! Builds the test binaries with `cargo test --no-run`, and finds the directory and environment that each binary needs to run.
+//! Start with this file, which calls cargo. `wrapper.rs` and `instrument.rs` are the parts of the build that both engines share.
 //!
 //! Invariant: a test process started from here finds the same directory, variables and libraries as under `cargo test`.
 

@@ -1,8 +1,8 @@
-//! The command line: every option once, with its help.
+//! Defines the command line with clap: each subcommand and option, with its help. Start with this file, which has the subcommands.
 //!
-//! Invariants: cargo calls this program as `cargo-delay delay ..`, and for `cargo help delay` as `cargo-delay delay --help`, so
-//! the help is whole; an option that cargo also has means the same here, or is renamed as cargo nextest renames it (`-j`,
-//! `--build-jobs`). `reference.rs` copies the help into the book.
+//! Invariants: each option is defined once. Cargo calls this program as `cargo-delay delay ..`, and for `cargo help delay` as
+//! `cargo-delay delay --help`, so that help is complete. An option that cargo also has means the same here, or is renamed as
+//! cargo nextest renames it (`-j`, `--build-jobs`). `reference.rs` copies the help into the book.
 
 pub(crate) mod attach;
 pub(crate) mod cargo;

@@ -1,4 +1,6 @@
-//! The commands, one file each, and what they share: from the command line to the tests that are there.
+//! Implements the subcommands, one file each. Start with `test.rs`, which is `cargo delay test`.
+//!
+//! This file has what the subcommands share, such as building the packages that the command line selects and finding their tests.
 
 pub(crate) mod attach;
 mod background_build;

@@ -1,4 +1,6 @@
-//! Builds the binaries of delay tests: with hooks on their atomics where that is possible, and optimised once a search needs that.
+//! Builds the binaries of `#[delay_test]`s. Start with [`Call`] in this file, which puts the call of cargo together.
+//!
+//! `watch/` adds hooks to atomic operations where that is possible, and `optimise.rs` optimises the build once a search needs that.
 
 pub(crate) mod optimise;
 pub(crate) mod watch;

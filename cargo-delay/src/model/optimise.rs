@@ -1,7 +1,8 @@
 //! Has cargo optimise the engine and the code under test in a debug build, once a search needs that.
 //!
-//! Most first tests end in milliseconds, while optimising takes minutes. So a target directory starts with a *provisional* build,
-//! which is not optimised. `run/provisional.rs` decides when that build is too slow. Once the optimised build exists, a file tells all later builds.
+//! A user's first tests usually end in milliseconds, while optimising takes minutes. So a target directory starts with a
+//! *provisional* build, which is not optimised. `run/provisional.rs` decides when that build is too slow. Once the optimised build
+//! exists, a file tells all later builds.
 
 use crate::{
     build::{kind::BuildKind, workspace::Workspace, wrapper::write},

@@ -1,6 +1,7 @@
-//! Turns what happens in a run into what a person sees.
+//! Shows the progress and the results of a run: on the terminal, as diagrams, and in files for other programs.
+//! Start with [`Report`] in this file, which receives the events of a run. `terminal.rs` lays out the text.
 //!
-//! Invariant: numbers and promises about a search are the test's own sentences; this side counts tests and seconds.
+//! Invariant: each test words its own numbers and claims about its search. This module only counts tests and seconds.
 
 pub(crate) mod diagram;
 pub(crate) mod export;

@@ -54,7 +54,7 @@ pub(crate) struct SavedTest {
     pub(crate) warnings: Vec<String>,
     /// The states of its pins.
     pub(crate) pins: Vec<Pin>,
-    /// Its last word, if it had one.
+    /// The test's final event, with its verdict, if the test got that far.
     pub(crate) finished: Option<Finished>,
     /// From the start of its process to its end.
     pub(crate) elapsed_ms: u64,

@@ -1,7 +1,8 @@
-//! Runs tests, each in a process of its own, and tells what happens.
+//! Runs each test in a child process, and passes on the events that the child reports. Start with [`Plan`] in this file.
 //!
-//! Invariants: a child's output can fill neither a pipe nor our memory; its events are read while it runs; no child outlives
-//! the run; a stop asks each child first and kills it only after [`GRACE`] or when asked twice; a child is held to the terms that it tells.
+//! Invariants: a child's output can fill neither a pipe nor our memory. A child's events are read while the child runs. No child
+//! outlives the run. A stop first asks each child to end, and kills the child only after [`GRACE`] or on a second request to stop.
+//! A child that goes far past the limits that it has announced is killed (`backstop.rs`).
 
 mod backstop;
 pub(crate) mod family;

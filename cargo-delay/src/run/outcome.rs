@@ -45,7 +45,7 @@ pub(crate) struct Story {
     pub(crate) reach: Option<Reach>,
     /// The latest failure that is being minimised, until the runner has passed it on.
     pub(crate) failing: Option<Failing>,
-    /// It wants another turn.
+    /// True if the test asks to be started again in a later round.
     pub(crate) is_postponed: bool,
     /// The test wants a fast build of its binary before that turn.
     pub(crate) needs_fast_build: bool,
@@ -58,7 +58,7 @@ pub(crate) struct Story {
     pub(crate) accepted: BTreeMap<String, bool>,
     /// By the hashes of their names, the databases that it has created or dropped, and whether they exist now.
     pub(crate) databases: BTreeMap<u64, bool>,
-    /// Its pairs of requests, if races are on.
+    /// The test's pairs of requests, if races are on.
     pub(crate) pairs: Option<Pairs>,
     /// `--strict` fails the run for this `RISK` or `OPEN`.
     pub(crate) is_denied: bool,
@@ -132,7 +132,7 @@ impl Story {
             Event::Pairs(pairs) => self.pairs = Some(pairs),
             Event::Finished(finished) => {
                 if matches!(finished.verdict, Verdict::Error { kind: ErrorKind::Nondeterministic, message: _ }) {
-                    // Their schedules are not what made the test fail.
+                    // The schedules of the findings are not what made the test fail.
                     self.findings.clear();
                 }
                 self.finished = Some(finished);
@@ -191,9 +191,9 @@ pub(crate) enum End {
 pub(crate) enum Leave {
     /// To its end.
     Undisturbed,
-    /// It was asked to stop.
+    /// The test was asked to stop.
     Stopped,
-    /// It was ended far past a limit.
+    /// The test was killed far past a limit.
     Cut,
 }
 
@@ -220,7 +220,7 @@ pub(crate) enum Status {
     Passed,
     /// Nothing was found, but the search is inconclusive.
     Unfinished,
-    /// It breaks only with these things, which it does not promise to bear.
+    /// The test fails only under these conditions, which the test does not promise to tolerate.
     Risk(String),
     /// Something was found, and that was expected.
     ExpectedFailure,
@@ -228,7 +228,7 @@ pub(crate) enum Status {
     Failed,
     /// Nothing can be said about the property; why.
     Error(String),
-    /// It was stopped before it had an answer.
+    /// The test was stopped before it had a result.
     Stopped,
 }
 

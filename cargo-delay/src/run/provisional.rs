@@ -1,7 +1,8 @@
 //! Runs delay tests in a build that is not optimised, while the optimised build is made in the background.
 //!
-//! Each test first gets its budget. A test that runs out of time without a finding is *postponed*, and searches again with a larger
-//! budget for as long as the build takes. The tests that have no result by then run in the optimised build, with their usual budget.
+//! Each test first gets its budget. A test that runs out of time without a finding is postponed (`restarts.rs`), and searches again
+//! with a larger budget for as long as the build takes. The tests that have no result by then run in the optimised build, with their
+//! usual budget.
 //!
 //! Invariant: a run that ends earlier, for example at a failure, does not wait for the optimised build.
 

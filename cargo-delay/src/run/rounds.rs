@@ -1,7 +1,8 @@
 //! Runs unchanged tests in two rounds. Between those rounds, the code that was too slow is built again with optimisation.
 //!
-//! An unchanged test postpones itself to have a dependency optimised or a fast build made, or to let the other tests run their
-//! baselines first. Until time runs short a search is a function of its seed, so starting again loses little.
+//! An unchanged test postpones itself (`restarts.rs`) to have a dependency optimised or a fast build made
+//! (`unchanged/build/fast.rs`), or to let the other tests run their baselines first. Until time runs short a search is a function
+//! of its seed, so starting again loses little.
 
 use super::{
     Plan, RunEvent,

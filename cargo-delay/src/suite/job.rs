@@ -115,7 +115,7 @@ pub(crate) struct Turn {
     pub(crate) is_first_pass: bool,
     /// What its first pass has taken of its budget.
     pub(crate) spent: Duration,
-    /// Its first pass has ended as a `PASS`.
+    /// True if the test's first pass has ended as a `PASS`.
     pub(crate) has_passed: bool,
     /// When the time of the run is up.
     pub(crate) ends: SystemTime,

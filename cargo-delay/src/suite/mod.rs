@@ -1,4 +1,4 @@
-//! The tests of a run: which tests the built binaries hold, and which of them the command line selects.
+//! Finds the tests in the built binaries, and keeps those that the command line selects. Start with `discover.rs`.
 
 pub(crate) mod discover;
 pub(crate) mod filter;

@@ -1,4 +1,7 @@
-//! Builds, lists and explores tests that know nothing of delay. See `docs/design/whole-programs.md`.
+//! Builds, lists and explores *unchanged tests*: ordinary `#[test]`s and `#[tokio::test]`s, which run in the simulator.
+//!
+//! Start with `explore/mod.rs`, which explores one test. `build/` compiles the tests with the simulator, and `discover.rs`
+//! lists them. `docs/design/whole-programs.md` describes the design.
 
 pub(crate) mod build;
 mod discover;

@@ -1,4 +1,4 @@
-//! Controls for a test that `cargo delay test` explores.
+//! Functions with which a test controls how `cargo delay test` explores it, such as which faults are allowed.
 
 use crate::simulator::call;
 use std::time::Duration;

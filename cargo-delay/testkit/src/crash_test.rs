@@ -31,8 +31,8 @@ impl<T> Clone for Progress<T> {
 /// Runs `workload` until the power is cut, and then `check` with the values that the workload had confirmed.
 ///
 /// Under `cargo delay test`, the workload and the threads that it starts stop at a call on a file, without running destructors.
-/// Their locks are released, and any change that they had not synced may be lost. What the test has written before this call is
-/// safe. One crash is allowed by default. With `--faults crash=2` the check can crash too, and then starts again.
+/// The locks of those threads are released, and any change that was not synced may be lost. What the test has written before this
+/// call is safe. One crash is allowed by default. With `--faults crash=2` the check can crash too, and then starts again.
 ///
 /// If the workload shares a thread or a runtime with the rest of the test, the crash stops nothing. The workload then runs to its
 /// end, and what it has written or confirmed since the crash is undone before the check begins.

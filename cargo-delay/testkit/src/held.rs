@@ -1,4 +1,4 @@
-//! Keeps the requests that do not go through a socket until their race, whatever the types of their framework are.
+//! Stores the requests that do not go through a socket until they are raced, in a form that is independent of their web framework.
 
 use crate::{
     scenario::{self, Catalog, Pending},

@@ -1,4 +1,4 @@
-//! A list of a type's operations, from which `cargo delay test` generates races.
+//! Lets a test list the operations of a type, from which `cargo delay test` generates races.
 
 use crate::{
     race::MAY_FAIL,

@@ -1,4 +1,4 @@
-//! A race of the few functions that a test names.
+//! Runs a few functions that a test names at the same time, so that their outcome can be compared with those of the serial orders.
 
 use crate::{
     scenario::{self, Catalog, Pending, block_on},

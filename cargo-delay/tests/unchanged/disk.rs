@@ -361,7 +361,7 @@ mod cuts {
         shares_runtime(|| &RUNTIME, is_careful);
     }
 
-    /// It takes a delay and a crash: the sync comes before the other thread's write.
+    /// The bug needs a delay and a crash: the sync comes before the other thread's write.
     fn group_commit(is_careful: bool) {
         let update = |dir: &Path| {
             let (file, (written, has_written)) = (open(&dir.join("state")), mpsc::channel());
@@ -383,7 +383,7 @@ mod cuts {
         updates(update, is_new);
     }
 
-    /// It takes two crashes: the second comes while the check rewrites the state.
+    /// The bug needs two crashes: the second comes while the check rewrites the state.
     fn recovery(is_careful: bool) {
         delay::faults(Fault::Crash, 2);
         let recover = |dir: &Path| {

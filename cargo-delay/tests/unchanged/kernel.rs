@@ -12,7 +12,7 @@ const ANSWERS: &str = "answers.txt";
 struct Slot {
     fd: i32,
     is_tcp: bool,
-    /// It was bound by a call, and has not connected or been shut down since.
+    /// Set if a call has bound the socket, and the socket has not connected or been shut down since.
     port: Option<u16>,
     is_used: bool,
 }

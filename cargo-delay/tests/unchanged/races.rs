@@ -138,7 +138,7 @@ fn sound_map() {
     .check();
 }
 
-/// Its race needs two items to be in the stack.
+/// A stack whose race shows only if the stack holds two items.
 #[derive(Default)]
 pub struct Stack(Mutex<Vec<u32>>);
 

@@ -59,7 +59,7 @@ fn one_step_comes_between_two() {
     });
 }
 
-/// It is long enough to get a delay at every place at once.
+/// This test is long enough to get a delay at every place at once.
 #[test]
 fn after_many_harmless_races() {
     let visits = AtomicU32::new(0);
@@ -133,7 +133,7 @@ async fn an_unlucky_number() {
     assert!(tokio::spawn(async move { number }).await.unwrap() > 3, "bad luck");
 }
 
-/// Its lines race only because the worker has not begun to wait yet. The first delay lets it.
+/// The lines of this test race only because the worker has not begun to wait yet. The first delay lets the worker begin.
 #[test]
 fn beside_an_idle_worker() {
     let (rows, (order, orders)) = (&AtomicU32::new(0), std::sync::mpsc::channel());

@@ -269,7 +269,7 @@ fn all(shards: &[(Shard, &SavedTest)]) -> Result<Judged, String> {
     for (shard, test) in shards {
         let Some(covered) = covered(test) else {
             if let (Some(Status::Unfinished | Status::Risk(_)), Some(finished)) = (&test.end, &test.finished) {
-                // It was ended far past a limit, and has words but no numbers.
+                // The test was killed far past a limit, so its result has words but no numbers.
                 return Ok((Verdict::Unfinished, by(*shard, &finished.coverage), None));
             }
             // Stopped before it could say anything: there is nothing to put together.

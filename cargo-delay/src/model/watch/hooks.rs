@@ -2,7 +2,7 @@
 //! for, and tells the engine once that has asked (`delay-core/src/live/native/linux/atomics.rs`).
 //!
 //! The command compiles this file without instrumentation, with the simulator's `hooks/tsan.rs` and `machine/stack.rs` beside it.
-//! It links the result into every executable.
+//! The command then links the result into every executable.
 #![no_std]
 #![expect(unsafe_code, reason = "each use has its argument beside it")]
 

@@ -33,9 +33,9 @@ struct Equal {
 enum Clue<'a> {
     /// A channel keeps its order.
     Oldest,
-    /// It comes from this endpoint.
+    /// The message comes from this endpoint.
     From(&'a str),
-    /// It was sent in this step. A fault in the step of a send hits that send.
+    /// The message was sent in this step. A fault in the step of a send hits that send.
     Step(u64),
 }
 

@@ -1,5 +1,5 @@
 //! Not part of this crate: `patch.rs` adds it to the copy of tokio as the module `__delay`, through which the hooks reach the simulator.
-//! Its submodule `hook` is a copy of `crates/simulator/delay-sim/src/wire/hook.rs`.
+//! The submodule `hook` is a copy of `crates/simulator/delay-sim/src/wire/hook.rs`.
 
 use std::{
     future::Future,

@@ -34,7 +34,7 @@ struct Files {
 pub(super) struct Lockfile {
     files: Files,
     manifest: PathBuf,
-    /// It acts when nobody holds the pipe open any more.
+    /// A process that restores the file once nobody holds this pipe open any more.
     guard: (Child, PipeWriter),
     /// The version of tokio that was too old, and is updated.
     pub(super) replaced_tokio: Option<String>,
@@ -91,7 +91,7 @@ impl Lockfile {
         Interrupt::listen()?;
         let guard = files.start_guard().map_err(|error| Error::File { path: files.path.clone(), error })?;
         let mut lockfile = Self { files, manifest: root.join("Cargo.toml"), guard, replaced_tokio: None };
-        // It resolves as a build does, so the build itself has nothing left to change.
+        // `cargo tree` resolves dependencies as a build does, so the build itself has nothing left to change.
         lockfile.run(&["tree", "--depth=0"], &arguments.metadata_words())?;
         if let Some(version) = lockfile.old_tokio() {
             eprintln!(

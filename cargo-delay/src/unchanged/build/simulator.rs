@@ -114,7 +114,8 @@ impl Simulator<'_> {
             command.env("RUSTC_WRAPPER", "").env("RUSTC_WORKSPACE_WRAPPER", "");
             command
         };
-        // It needs libc. One that is on this machine already comes first. Vendored sources may have none, and hold only below their configuration.
+        // The simulator needs the crate `libc`. A copy that is already on this machine comes first. Vendored sources may lack
+        // that crate, and apply only below the directory of their configuration.
         let has_libc = |(is_offline, place): &(bool, &str)| {
             let mut fetch = command("fetch", place.as_ref());
             fetch

@@ -151,7 +151,7 @@ impl Session {
             Outcome::Unknown(why) if first.has(Fact::HasNodes) || first.end == End::PortIsTaken => {
                 return Ok(self.inconclusive(&format!("not explored: {why}")));
             }
-            // It is written for the simulator.
+            // A test with nodes is written for the simulator.
             _ if first.has(Fact::HasNodes) => {
                 return self.minimise_and_fail(default, first, "no schedule that was tried passes");
             }

@@ -36,7 +36,7 @@ fn a_stopped_search_goes_on_to_the_same_statement() {
     let resumed = run(&LONG, "every_order", &[&flags[..], &["--resume"]].concat()).ends_with(0);
     assert_eq!(covered(&resumed, "every reachable state"), covered(&whole, "every reachable state"));
     resumed.says(&["PASS", "note: resumes the saved search"]).does_not_say("warning: resumes");
-    // It has come to its end: it says so again, at once.
+    // The saved search is complete, so resuming it reports the same result at once.
     let ended = run(&LONG, "every_order", &[&flags[..], &["--resume"]].concat()).ends_with(0);
     assert_eq!(covered(&ended, "every reachable state"), covered(&whole, "every reachable state"));
     let seeded = run(&LONG, "every_order", &[&flags[..], &["--resume", "--explorer", "rr"]].concat()).ends_with(100);

@@ -38,7 +38,7 @@ enum Op {
     Exchange(usize),
     /// Only if the thread's last result was not 0, so some executions do not show it.
     StoreIf(usize),
-    /// It also counts its holders.
+    /// Takes the lock, and also counts how many holders the lock has had.
     Lock(usize),
     Unlock(usize),
     Drop,

@@ -47,7 +47,7 @@ fn a_search_does_not_depend_on_addresses() {
     assert_eq!(plain, shifted);
 }
 
-/// Its comments mark where a test edits it.
+/// The comments in this program mark where a test edits it.
 const TILL: &str = "use std::{sync::{Mutex, atomic::{AtomicU8, Ordering::SeqCst}}, thread};
     static SUM: AtomicU8 = AtomicU8::new(0);
     fn pay() { /* pay */ SUM.store(SUM.load(SeqCst) + 1, SeqCst); }

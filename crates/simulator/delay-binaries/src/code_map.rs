@@ -1,4 +1,4 @@
-//! Tells by their symbols whose code the functions of a binary are. This says where delays may go, and what reports show.
+//! Tells from its symbol whose code each function of a binary is. That decides where delays may go, and what reports show.
 
 pub use super::symbols::demangle;
 use super::{own_code::OwnCode, symbols::DROP_GLUE};

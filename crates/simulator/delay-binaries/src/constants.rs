@@ -6,7 +6,7 @@ use std::{cell::OnceCell, collections::HashSet, fs::File, path::Path};
 #[derive(Debug)]
 pub struct Constants<'a> {
     binary: &'a Path,
-    /// Its read-only data, if that can be read.
+    /// The binary's read-only data, if that can be read.
     text: OnceCell<Option<String>>,
     found: HashSet<String>,
 }

@@ -1,4 +1,4 @@
-//! Simple questions about executables, object files and libraries.
+//! Answers simple questions about the contents of executables, object files and libraries.
 
 use delay_formats::watched::Map;
 use object::{

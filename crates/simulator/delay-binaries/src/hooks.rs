@@ -1,6 +1,6 @@
-//! Whether a test binary has its hooks. Without them nothing would be explored, and every test would seem to pass.
+//! Checks that a test binary has the simulator's hooks. Otherwise nothing would be explored, and every test would seem to pass.
 //!
-//! That libc's calls arrive shows only in an execution, and each one says so.
+//! Only an execution can show that the calls of libc reach the simulator, and each execution reports that.
 
 use crate::{
     code_map::{self, Function},

@@ -1,4 +1,5 @@
-//! Reads the files that the compiler has produced: their sections, symbols and source lines.
+//! Reads the files that the compiler has produced: their sections, symbols and source lines. Start with `code_map.rs`, which
+//! tells whose code each function is. `names.rs` turns addresses into source lines.
 //!
 //! A test binary can have hundreds of thousands of symbols. This code is a crate of its own so that it can be optimised while
 //! `cargo-delay` is not. Generic functions are compiled with their caller, so work that grows with the size of a file must not be generic.

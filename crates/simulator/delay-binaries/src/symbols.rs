@@ -14,7 +14,7 @@ const MOVED: [(&str, &str); 2] = [("core::ptr::drop_glue", DROP_GLUE), ("alloc::
 
 /// Where the code of a method is written.
 enum Origin {
-    /// It is a default method, or a shim of the compiler's.
+    /// The method is a default method of the trait, or a shim of the compiler's.
     Trait,
     Impl {
         module: String,

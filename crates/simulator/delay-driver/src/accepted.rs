@@ -1,4 +1,4 @@
-//! The findings that the user has accepted, which all searches pass over.
+//! Holds the findings that the user has accepted. All searches ignore those findings.
 //!
 //! The name of a finding is `KIND: SYMPTOM`, or for a generated race `KIND: CALL & CALL: EFFECT; EFFECT`.
 

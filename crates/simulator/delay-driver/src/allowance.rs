@@ -1,8 +1,8 @@
-//! How much a default search does after its baseline.
+//! Computes the *allowance* of a default search: how much work the search does after its baseline.
 //!
 //! A quick test gets hundreds of schedules, which also find the races that lie within dependencies. A slow test could afford only a
 //! few of the thousands that those races need. So the slower a schedule is, the more the allowance depends on the places in the
-//! workspace's own code.
+//! workspace's own code (`crates/simulator/delay-sim/src/history/places.rs` defines places).
 
 use crate::execution::Execution;
 use delay_sim::wire::{Fact, Relevance, Settings};

@@ -1,4 +1,4 @@
-//! How long and how deep a test is searched.
+//! The limits on the search of one test: time, schedules, delays, steps and memory.
 
 use delay_formats::protocol::Shard;
 use delay_sim::wire::{Explorer, Limits, Pace, mix};

@@ -1,4 +1,5 @@
-//! The table of checks: for each, whether the user or the test has asked for it, and how much of it the executions have done.
+//! Finds the checks that the user or the test has asked for, but that did not run. A table has a row for each check, which says
+//! whether the check was asked for, and how much of the check the executions have done.
 //!
 //! Invariant: if a requested check did no work at all, the result is `OPEN` and not `PASS`. [`Account::settle`] applies that rule to every row,
 //! and drops the claims of such a row.

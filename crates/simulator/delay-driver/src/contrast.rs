@@ -1,5 +1,5 @@
-//! Runs the executions from which the report of a cluster's failure is chosen: the failing one with the program's log events, and
-//! some passing ones.
+//! Runs the extra executions that the report of a cluster's failure needs: the failing execution again with the program's log
+//! events, and some passing executions to compare it with.
 //!
 //! The closest passing executions each lack one of the faults. Those alone would make every election look suspicious, so a few
 //! other random incidents show what the cluster does when it survives its faults.

@@ -1,4 +1,4 @@
-//! What the simulator reports of one schedule, and whether that is a pass or a failure.
+//! Holds what the simulator reports after running one schedule, and decides whether that execution has passed or failed.
 
 use crate::{
     mismatch::{Mismatch, Severity},
@@ -44,7 +44,7 @@ pub enum Failure {
     /// libtest reports the test as failed.
     Test,
     Signal(i32),
-    /// It has used freed memory, or has freed memory twice.
+    /// The program has used freed memory, or has freed memory twice.
     FreedMemory,
     /// The execution has had a data race, and no other failure.
     DataRace,
@@ -65,9 +65,9 @@ pub enum Outcome {
     #[default]
     Passed,
     Failed(Failure),
-    /// It has failed in a way that does not count (`set_aside.rs`).
+    /// The execution has failed in a way that does not count (`set_aside.rs`).
     SetAside,
-    /// It has a finding that the user has accepted (`accepted.rs`).
+    /// The execution has a finding that the user has accepted (`accepted.rs`).
     Accepted,
     /// There is no verdict, for this reason.
     Unknown(String),
@@ -76,11 +76,13 @@ pub enum Outcome {
 /// A quicker way to run a random incident. An execution that has used several is repeated without them in this order (`shortcuts.rs`).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Shortcut {
-    /// A fork of a cluster that has started already. Its restored files have other times and inodes, which a test may notice.
+    /// A fork of a cluster that has started already (`crates/simulator/delay-sim/src/server/start.rs`). The restored files have
+    /// other times and inodes, which a test may notice.
     KeptStart,
     /// A further process on an idle core, beside other executions of the same test.
     Cores,
-    /// The optimised binary. A program that depends on addresses, such as the seeds of a hash map, can behave differently there.
+    /// The optimised binary (`cargo-delay/src/unchanged/build/fast.rs`). A program that depends on addresses, such as the seeds of
+    /// a hash map, can behave differently there.
     FastBuild,
 }
 

@@ -1,4 +1,5 @@
-//! The first search of a test that allows faults on its network or its nodes, or states their latency: random incidents.
+//! Searches a test with random incidents, which are combinations of faults and their timing. This is the first search of a test
+//! that allows faults on its network or its nodes, or states their latency.
 //!
 //! Incidents find most bugs of a *cluster*, which is such a test with nodes. So they get most of its time, and its other searches
 //! stop when their part is used up, even if their baseline is incomplete.

@@ -3,7 +3,7 @@
 //! This crate starts no process and reads no clock. It reaches the test only through [`driver::Runner`], which `cargo-delay`
 //! implements with a test binary. Internal: use `cargo delay test` instead.
 //!
-//! From the top down:
+//! Start with `phases.rs`. The modules, from the top down:
 //! - [`phases`] searches the test as it is written, and then under each harsher condition. A [`survey::Survey`] collects the results.
 //! - `incident_search.rs` runs [`random_incidents`], which come first in a test that allows faults. [`fault_counts`] keeps the tally of all injected faults.
 //! - [`races`] makes scenarios of the calls that a test only runs one after another. `serial.rs` judges their outcomes.
@@ -15,7 +15,7 @@
 //! - [`minimise`] shrinks a failing schedule and confirms that it repeats. [`neighbour`] finds a passing one beside it.
 //! - [`incident`] replays a saved schedule, and searches around it after an edit.
 //! - `distinct.rs` lets a search go on past the failures that have been reported, which `signature.rs` tells apart.
-//! - `shortcuts` confirms what has failed in a fork, on a further core or in the fast build.
+//! - `shortcuts.rs` confirms what has failed in a fork, on a further core or in the fast build ([`execution::Shortcut`]).
 //! - For a test without a failure, `checks.rs` finds the requested checks that did not run, and [`statement`] words the `PASS` or `OPEN`.
 
 pub mod accepted;

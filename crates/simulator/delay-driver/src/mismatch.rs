@@ -1,4 +1,4 @@
-//! What a report shows of a race whose outcome no serial order gives.
+//! Describes, for a report, how the outcome of racing calls differs from what the calls give when they run one after another.
 
 use delay_sim::scenario::{PANICS, Scenario};
 

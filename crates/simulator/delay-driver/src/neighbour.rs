@@ -75,7 +75,7 @@ impl Driver {
             if self.runner.is_interrupted() || self.runner.elapsed() > deadline {
                 break;
             }
-            // Most candidates after the first fail, and an execution is much faster without its events.
+            // The candidates after the first usually fail, and an execution is much faster without its events.
             if tried > 0 && forced_select.nth == 0 && !passes(&*self.run_to_end(&schedule)?) {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! What a test does outside its process: the connections that it is refused, and the failures that a real server has confirmed.
+//! Records what a test does outside its process: the refused connections, and the failures that a real server has confirmed.
 
 use crate::execution::Execution;
 use delay_formats::protocol::quoted;

@@ -1,4 +1,5 @@
-//! The searches of one test, in order: random incidents, as the test is written, on several threads, with the checks of memory, with a late task, and with forced yields.
+//! Runs all searches of one test, one *phase* after another. The first phase tries random incidents. The others search the test as
+//! it is written, on several threads, with the memory checks, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
 //! All phases have their first pass, which completes the baseline, before any has its second. Generated races come between the passes.

@@ -1,4 +1,4 @@
-//! The schedules of random incidents, each with a new seed.
+//! Makes the schedules that inject random faults into a test: each schedule is a random incident with a new seed.
 //!
 //! One execution measures the test. The simulator then draws each incident while it runs (`crates/simulator/delay-sim/src/devices/incident/`).
 //! A sample depends only on that measurement and on its own number.
@@ -11,7 +11,8 @@ use std::{collections::BTreeMap, io};
 const SAMPLES_PER_CALL: u64 = 64;
 const SAMPLES_MIN: u64 = 512;
 
-/// The most samples that the default search of a cluster requires, however many calls it makes. The search goes on beyond this while it has time.
+/// The maximum number of samples that the default search of a cluster requires, however many calls the cluster makes.
+/// The search goes on beyond this number while it has time.
 const CLUSTER_SAMPLES: u64 = 1_000;
 
 /// The outages of a sample end once it has taken this share of the work of an execution without faults.

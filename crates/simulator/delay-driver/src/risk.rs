@@ -1,4 +1,4 @@
-//! The conditions that a test was not written for, and that the simulator tries all the same.
+//! Lists the kinds of *risk*: conditions that a test was not written for, and that the simulator tries all the same.
 //!
 //! The searches, the reports, the flags and the settings file all read the one table in this file. To add a kind of risk:
 //!
@@ -33,13 +33,13 @@ enum Control {
 /// Which searches try a condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Search {
-    /// The main searches choose it at single steps. Side searches and generated races leave it out.
+    /// The main searches choose the condition at single steps. Side searches and generated races leave the condition out.
     Main,
-    /// It has a phase of its own, and all other searches leave it out. `--tokio` turns it off instead of denying it.
+    /// The condition has a phase of its own, and all other searches leave it out. `--tokio` turns it off instead of denying it.
     Side,
-    /// It holds for whole executions, in any search.
+    /// The condition holds for whole executions, in any search.
     Any,
-    /// It needs a scenario or an incident, so its switch means nothing to the other searches.
+    /// The condition needs a scenario or an incident, so its switch means nothing to the other searches.
     Generated,
 }
 

@@ -1,4 +1,5 @@
-//! One search: runs the schedules of a sampler until one is wanted, the sampler is done, or the time is up.
+//! Runs one search: executes the schedules that the strategies choose, until an execution is what the caller looks for (usually a
+//! failure), the strategies have no more schedules, or the time is up.
 //!
 //! A default search ends by counted work (`allowance.rs`). Its schedules are therefore the same on every machine that completes the
 //! baselines in an eighth of the test's time and the rest of the work within the budget, unless real time makes the test count as
@@ -32,9 +33,9 @@ const FIRST_PASS_TIME_MAX: Duration = Duration::from_millis(500);
 /// How far a search goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Pass {
-    /// It completes its baseline, and a quick test gets a few samples too.
+    /// The search completes its baseline, and a quick test gets a few samples too.
     First,
-    /// It uses its allowance, or the budget that the user has set.
+    /// The search uses its allowance, or the budget that the user has set.
     Second,
 }
 

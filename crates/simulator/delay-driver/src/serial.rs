@@ -1,4 +1,4 @@
-//! Judges the execution of a scenario: some serial order of its calls has to give the same outcome.
+//! Judges an execution of a generated race: running the calls one after another, in some order, has to give the same outcome.
 //!
 //! A serial order runs when an outcome first needs it. Before an outcome counts as a failure, all its orders run again with other
 //! seeds. That shows what to mask, and what background tasks can do to a serial outcome.

@@ -1,8 +1,8 @@
 //! Runs schedules in the quickest way that is available, and confirms their failures in a plainer way.
 //!
-//! A shortcut can change what a test does. Its executions are still real ones, but reports and replays run without shortcuts. So the
-//! first execution with each distinct [`Ending`] runs again with one shortcut less, until none is left. If two of those executions
-//! differ, the shortcut between them is retired, and the test's result says so (`checks.rs`).
+//! A [`Shortcut`] can change what a test does. Executions with shortcuts are still real ones, but reports and replays use none.
+//! So the first execution with each distinct [`Ending`] runs again with one shortcut less, until none is left. If two of those
+//! executions differ, the shortcut between them is retired, and the test's result says so (`checks.rs`).
 
 use crate::execution::{Execution, Shortcut};
 use delay_sim::wire::{End, Fact, Limits, Schedule};

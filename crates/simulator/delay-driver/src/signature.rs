@@ -1,4 +1,4 @@
-//! Tells failures apart.
+//! Decides whether two failing executions show the same failure.
 //!
 //! Two failures are the same if they are of one kind, and have one first panic with the same words. Numbers and paths in the
 //! message do not count. An `unwrap` reports all errors of a library at one line, so the library's last call on a file counts too.

@@ -1,4 +1,4 @@
-//! What is said of a test that has no failure: how far its searches reach, and what they leave open.
+//! Writes the `PASS` or `OPEN` result of a test that has no failure: what its searches have covered, and what they leave open.
 //!
 //! Invariant: the statement has a doubt unless every search that applies to the test has completed its baseline (`checks.rs`). A cluster
 //! is the exception: a cluster passes if its random incidents pass, and its result line then says that the baseline is incomplete.

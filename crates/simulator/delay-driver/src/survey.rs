@@ -1,7 +1,8 @@
-//! What is known about one test, and whether a failing schedule is a failure or a risk.
+//! Collects the results of all searches of one test in a *survey* ([`Survey`]), and decides whether a failing schedule is a failure
+//! or a risk.
 //!
-//! A failing schedule is minimised first, and is a `RISK` if it still needs a harsher condition. The search then goes on without
-//! that condition, so that the risk hides no failure. After a finding that is accepted at once, it goes on with the condition.
+//! A failing schedule is minimised first, and is a `RISK` if it still needs a harsher condition. The search then goes on without that
+//! condition, so that the risk hides no failure. After a finding that is accepted at once, the search goes on with the condition.
 
 use crate::{
     driver::Driver,

@@ -1,4 +1,5 @@
-//! What an execution may reach outside its process. cargo-delay writes this to a file, and each execution reads that file.
+//! Says which servers and ports an execution may reach outside its process. cargo-delay writes this to a file,
+//! and each execution reads that file.
 //!
 //! A named server is *allowed* from the start, and *open* once the test has asked for it. An execution that asks for an allowed
 //! server ends at once, and cargo-delay opens the server and runs the schedule again. So a test that uses no server waits for no

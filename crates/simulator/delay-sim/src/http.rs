@@ -1,4 +1,4 @@
-//! Reads HTTP/1 messages, as far as a race of requests needs that.
+//! Parses HTTP/1 messages, as far as `--race-requests` needs that.
 
 use crate::{
     scenario::{NO_RESPONSE, Text, former_route, route},

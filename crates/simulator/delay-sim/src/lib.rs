@@ -1,4 +1,5 @@
-//! Runs an unchanged test binary under one schedule at a time. `ARCHITECTURE.md` describes the layers and a run.
+//! The simulator: runs an ordinary test binary under one schedule at a time, and controls its threads, tasks, clocks and I/O.
+//! `ARCHITECTURE.md` describes the layers and a run. Start with `wire/schedule.rs`, and then read `scheduler/mod.rs`.
 //!
 //! `cargo delay test` builds this crate as a shared library and links it into each test binary. There it preloads itself, and
 //! receives every atomic operation, the calls of libc that wait or reach outside, and tokio's tasks.

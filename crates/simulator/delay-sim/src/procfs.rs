@@ -1,4 +1,4 @@
-//! Other processes and their listening sockets, as Linux shows them in `/proc`. Elsewhere every answer is empty.
+//! Finds other processes and their listening sockets in Linux's `/proc`. On other systems every answer is empty.
 
 use crate::access::Address;
 use std::{

@@ -1,4 +1,4 @@
-//! What cargo-delay and the simulator say to each other about generated races.
+//! The types that cargo-delay and the simulator exchange for generated races, in which calls of a test are made to run concurrently.
 //!
 //! An execution without a [`Scenario`] runs the test as it is, and reports each [`Callable`]. With a scenario, some of those calls run
 //! at the same time or in a serial order, and the execution reports each [`Call`] with its result.
@@ -77,11 +77,11 @@ named! {
     /// How a [`Callable`] can be used.
     Role {
         Call = "call",
-        /// Its result says nothing.
+        /// The result of the call says nothing.
         Silent = "silent",
-        /// It is only called after a race.
+        /// The call is only made after a race.
         Observation = "observation",
-        /// It may wait for another caller.
+        /// The call may wait for another caller.
         Blocking = "blocking",
         Cancellable = "cancellable",
         BlockingCancellable = "blocking-cancellable",
@@ -166,7 +166,7 @@ named! {
         NotBegun = "not-begun",
         Pending = "pending",
         Returned = "returned",
-        /// Its future was dropped.
+        /// The call's future was dropped.
         Cancelled = "cancelled",
     }
 }

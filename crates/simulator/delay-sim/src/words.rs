@@ -1,4 +1,4 @@
-//! The words of HTTP messages, and how they differ between two executions of one test.
+//! Splits HTTP messages into words, and finds the words that differ between two executions of one test.
 //!
 //! A message of the default schedule has the ids, tokens and times of that execution. A [`Substitution`] replaces them, so that the
 //! message fits another execution.

@@ -1,7 +1,7 @@
 //! The probe for the model. It takes the engine's place at the hooks, and prints `read ADDRESS` or `write ADDRESS` for each call.
 //!
-//! It also defines the functions of libc that `delay-core/src/live/native/linux/calls.rs` defines, to check that std calls those.
-//! The probe has one thread, and none of these functions waits.
+//! The probe also defines the functions of libc that `delay-core/src/live/native/linux/calls.rs` defines, to check that std
+//! calls those. The probe has one thread, and none of these functions waits.
 
 use std::{
     any::Any,

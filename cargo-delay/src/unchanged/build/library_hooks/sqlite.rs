@@ -1,7 +1,7 @@
 //! Not part of this crate: in the copy of libsqlite3-sys, these functions hide the bindings with the same names.
 //!
-//! They are always inlined, because traces name a step within SQLite after the function that has called SQLite. A statement is told
-//! once it has run, since the schedule may delay it at one of SQLite's locks.
+//! The functions are always inlined, because traces name a step within SQLite after the function that has called SQLite.
+//! A statement is reported once it has run, since the schedule may delay the statement at one of SQLite's locks.
 
 extern crate alloc;
 

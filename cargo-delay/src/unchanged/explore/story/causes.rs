@@ -1,4 +1,4 @@
-//! Ranks the lines of an execution by their causal link to the failure.
+//! Ranks the lines of an execution by their causal link to the failure. `page.rs` defines ranks.
 //!
 //! Two lines are *linked* if they follow each other in one task or on one connection, or if one reads or overwrites what the other
 //! has left in memory, a table or a key. Links go both ways, because a lost wake-up is caused by what came too late. The *distance*

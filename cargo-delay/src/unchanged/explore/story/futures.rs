@@ -1,7 +1,7 @@
 //! Finds the `await`s at which the user's futures are dropped.
 //!
 //! The code that drops a suspended future has the line and column of its `await`, or of the end of a block for a local variable.
-//! Its file is often wrong, so the source line comes from the frame that has last polled that future.
+//! The file name of that code is often wrong, so the source line comes from the frame that has last polled that future.
 
 use super::calls::Call;
 use delay_binaries::{

@@ -57,7 +57,7 @@ pub(super) struct Line<'a> {
     pub(super) frames: Vec<Rc<Frame>>,
     /// The places in a dependency at which it races or is delayed.
     pub(super) within: Vec<Within>,
-    /// Its operations on memory, files and sockets, or its statements.
+    /// The line's operations on memory, files and sockets, or the line's statements.
     pub(super) accesses: Vec<&'a Event>,
     /// A report also shows the calls that have led to it.
     pub(super) shows_callers: bool,
@@ -67,11 +67,11 @@ pub(super) struct Line<'a> {
     pub(super) near: Option<Rc<Frame>>,
     /// The address of the lock that it takes or releases.
     pub(super) lock: Option<usize>,
-    /// It takes that lock and releases it again, before anything else is shown.
+    /// True if the line takes that lock and releases it again, before anything else is shown.
     pub(super) unlocks: bool,
-    /// It goes on with a call of an earlier line.
+    /// True if the line continues a call that an earlier line has begun.
     pub(super) is_resumed: bool,
-    /// It touches the same memory as a delayed task.
+    /// True if the line touches the same memory as a delayed task.
     pub(super) races: bool,
     pub(super) drops_future: bool,
 }
@@ -81,7 +81,7 @@ struct Task {
     last_call: Option<Rc<Call>>,
     is_dropping_future: bool,
     futures: Futures,
-    /// Its last line in the user's code, or the line that has spawned it.
+    /// The task's last line in the user's code, or the line that has spawned the task.
     near: Option<Rc<Frame>>,
 }
 

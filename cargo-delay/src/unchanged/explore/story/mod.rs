@@ -1,4 +1,7 @@
-//! Tells an execution in terms of the user's code, for reports, traces and `replay --step`.
+//! Describes an execution in terms of the user's code, for reports, traces and `replay --step`.
+//!
+//! That description is the execution's *story* ([`Story`]): what each task did at which source lines, and how the execution failed.
+//! Start with `lines.rs`, which makes the lines of a story. `report.rs` chooses those that a report shows.
 
 mod calls;
 mod causes;

@@ -1,4 +1,4 @@
-//! The lines of a story as events with their text and place, for reports, traces and diagrams.
+//! Turns the lines of a story (`mod.rs`) into events with a text and a source location, for reports, traces and diagrams.
 
 use super::{
     Story, causes, handlers,
@@ -18,10 +18,10 @@ use delay_formats::{
 };
 use delay_sim::wire::{Effect, Fact, Kind};
 
-/// The most events in a trace or a diagram.
+/// The maximum number of events in a trace or a diagram.
 const SAVED_MAX: usize = 500;
 
-/// The most rows about waits and the disk above a diagram.
+/// The maximum number of rows about waits and the disk above a diagram.
 const HEADER_ROWS_MAX: usize = 40;
 
 impl Story<'_> {

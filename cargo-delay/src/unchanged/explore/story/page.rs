@@ -1,4 +1,7 @@
-//! The one rule that limits a report: each row has a rank, and the rows with the highest ranks are left out until the rest fits.
+//! Limits the length of a report.
+//!
+//! Each row has a *rank*: a number that is lower for a more important row. The rows with the highest ranks are left out until the
+//! rest fits. No other rule limits a report.
 
 use super::places::functions;
 use delay_binaries::names::Frame;

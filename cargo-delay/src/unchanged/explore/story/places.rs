@@ -35,7 +35,7 @@ impl Within {
         self.frame().line.as_deref().unwrap_or_default()
     }
 
-    /// Its frame, and the library's frames that have led there.
+    /// The frame of this place, and the library's frames that have led there.
     pub(super) fn frames(&self) -> &[Rc<Frame>] {
         &self.call.library[self.depth..]
     }

@@ -1,4 +1,4 @@
-//! Chooses the rows of the report of a story.
+//! Chooses the rows that a report shows of a story (`mod.rs`).
 
 use super::{
     Story,
@@ -65,7 +65,8 @@ impl Story<'_> {
         Compared { logged: contrast.logged.as_ref().map(story), contrast }
     }
 
-    /// The most rows of this story's report. With the result and the heading, a screen has 50 lines, or 60 for a cluster.
+    /// The maximum number of rows in this story's report. With the result and the heading, a screen has 50 lines,
+    /// or 60 for a cluster.
     pub(crate) fn report_rows(&self, size: Size) -> usize {
         match size {
             Size::Replay => 500,

@@ -33,7 +33,7 @@ const NAMES_MAX: usize = 4;
 struct Task<'a> {
     /// The operations of its last poll that had any.
     poll: Vec<&'a Event>,
-    /// It has gone on since those.
+    /// True if the task has been polled or resumed since those operations.
     is_resumed: bool,
     has_ended: bool,
     /// Why it does not run although it is woken.

@@ -1,8 +1,8 @@
 //! Copies the parts of the workspace that a test changes.
 //!
 //! A workspace can be huge, and a test changes little of it. So the copy has only the directories on the way to each changed path.
-//! Their other subdirectories and their large files are *holes*, which the test reads in the real workspace. The simulator ends an
-//! execution before it changes anything in a hole, and that hole is then filled.
+//! The other subdirectories and the large files in those directories are *holes*, which the test reads in the real workspace.
+//! The simulator ends an execution before the execution changes anything in a hole, and that hole is then filled.
 //!
 //! Each file is copied twice: to an *original* that never changes, and from there to the tree that the test sees (`reset.rs`).
 

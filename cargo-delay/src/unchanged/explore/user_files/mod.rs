@@ -1,7 +1,7 @@
 //! Keeps the schedules of one test away from the user's files. `delay_sim::places` has the rules that the simulator enforces.
 //!
-//! This module tells the simulator its places, provides the private copy that an execution asks for, and resets that copy after
-//! each execution. It only ever reads the user's files.
+//! This module tells the simulator where the test may change files, provides the private copy that an execution asks for, and
+//! resets that copy after each execution. This module only ever reads the user's files.
 
 mod copy;
 mod lock;

@@ -1,6 +1,6 @@
 //! Moves the faults of a saved incident to where they belong in an edited program.
 //!
-//! These faults are anchored at times and hosts. An edit shifts the times, and another node may lead. So the messages that came
+//! These faults are tied to times and hosts. An edit shifts the times, and another node may lead. So the messages that came
 //! just before a fault are looked for in a new execution, by their lengths and intervals. Each match gives a shift and new roles.
 
 use crate::execution::Execution;

@@ -1,4 +1,6 @@
-//! Ranks the steps of an execution at which a saved deviation may belong.
+//! Finds the steps of an execution at which a saved deviation may belong, and gives each step a rank (`mod.rs`).
+//!
+//! The *anchor* of a deviation is the operation and the function of the step at which the deviation was saved (its [`Label`]).
 
 use crate::execution::Execution;
 use delay_sim::wire::{Branch, Deviation, Event, Fact, Kind, LATENESS, Label, delay};

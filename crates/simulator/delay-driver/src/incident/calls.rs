@@ -4,7 +4,7 @@ use crate::races;
 use delay_sim::scenario::{Callable, Form, REQUESTS, Role, Scenario};
 use std::collections::BTreeMap;
 
-/// The most ways to renumber the calls of one race.
+/// The maximum number of ways to renumber the calls of one race.
 const NUMBERINGS_MAX: usize = 16;
 
 /// In a scenario with more different calls than this, a call without a saved name moves with the call before it.

@@ -1,7 +1,8 @@
-//! The search around a saved schedule whose faults are anchored at times, and not at steps.
+//! The search around a saved schedule whose faults are tied to times, and not to steps.
 //!
 //! Each *round* has a seed, and a narrated execution without faults to which it aligns the incident (`alignment.rs`). The round
 //! tries the best alignments, and then random changes of them. The first round has the saved seed.
+//! `crates/simulator/delay-sim/src/wire/schedule.rs` defines narrated executions.
 
 use super::{
     Missing, Run, Search,

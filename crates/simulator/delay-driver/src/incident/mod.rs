@@ -1,12 +1,13 @@
-//! Stages the incident of a saved schedule in a program that may have been edited.
+//! Reproduces the failure of a saved schedule, such as a pin, in a program that may have been edited. Start with [`Incident::stage`].
 //!
-//! The incident consists of the schedule's deviations, each anchored at an operation in a function, and of the calls that race.
+//! The [`Incident`] of the schedule consists of its deviations, each with an anchor (`anchors.rs`), and of the calls that race.
 //! Edits shift the numbers of tasks, steps and calls. So if the exact replay passes or does not fit, a short search tries variants.
 //!
 //! A variant picks the racing calls (`calls.rs`), a seed, a step for each deviation in turn (`anchors.rs`), and at most one further
-//! delay. Each pick has a rank from 1. Variants run in the order of their *distance*, which is the product of those ranks.
+//! delay. Each pick has a *rank*, which is 1 for the most likely pick and higher for the others. Variants run in the order of their
+//! *distance*, which is the product of those ranks.
 //!
-//! The faults of a random incident are anchored at times and hosts instead, and `faults.rs` makes their variants.
+//! The faults of a random incident are tied to times and hosts instead of steps, and `faults.rs` makes their variants.
 
 mod alignment;
 mod anchors;

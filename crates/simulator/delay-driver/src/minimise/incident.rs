@@ -9,7 +9,7 @@ use std::io;
 /// A change to one fault can make another unnecessary, so all are tried again, up to this many times.
 const ROUNDS_MAX: usize = 3;
 
-/// The most samples in one search for a milder incident.
+/// The maximum number of samples in one search for a milder incident.
 const SAMPLES_MAX: u64 = 100;
 
 /// The faults that are one step milder than `injection`, in an execution that ends in the millisecond `end`.

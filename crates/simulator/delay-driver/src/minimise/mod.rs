@@ -1,4 +1,5 @@
 //! Makes a failing schedule as small as the time allows, and confirms that its failure repeats.
+//! Start with this file. `incident.rs` does the shrinking for the faults of a random incident.
 
 mod incident;
 
@@ -15,7 +16,7 @@ use delay_formats::shrink::remove_unneeded;
 use delay_sim::wire::{Branch, Deviation, End, Explorer, Fact, LATENESS, Pace, Schedule, Switch, delay};
 use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
 
-/// The most schedules in one search for a simpler schedule with the same failure.
+/// The maximum number of schedules in one search for a simpler schedule with the same failure.
 const SEARCH_SCHEDULES_MAX: u64 = 500;
 /// Such searches get at least this much time.
 const SEARCH_TIME_MIN: Duration = Duration::from_secs(2);

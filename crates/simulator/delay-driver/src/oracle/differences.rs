@@ -1,6 +1,6 @@
 //! Finds the fields in which two values differ.
 //!
-//! Invariant: a difference holds no word that both values have at its place, and no content of a field or an item that only one
+//! Invariant: a difference holds no word that both values have at that position, and no content of a field or an item that only one
 //! value has. Reports reach CI logs, and a response may hold a key.
 
 use crate::outcome::values::{Lists, Value, last_key, shown_key};

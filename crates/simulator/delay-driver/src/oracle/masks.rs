@@ -18,7 +18,7 @@ const MASKED: &str = "*";
 struct Mask {
     /// The paths of its masked values, each with whether those are ids.
     paths: BTreeMap<String, bool>,
-    /// Its lists have come in different orders.
+    /// True if the lists in the results have come in different orders.
     is_unordered: bool,
     /// The message of this assertion differs in its very form.
     is_whole: bool,

@@ -1,4 +1,6 @@
-//! Compares the outcome of a race with those of its serial orders. `serial.rs` runs those orders.
+//! Decides whether the outcome of racing calls is one that the calls also give in some *serial order*, one after another.
+//!
+//! Start with [`Oracle`] in this file. `comparison.rs` compares two outcomes, and the crate's `serial.rs` runs the serial orders.
 
 mod comparison;
 mod differences;

@@ -1,4 +1,4 @@
-//! Reads what the calls of an execution have returned into typed values, which the oracle compares.
+//! Parses what the calls of a generated race have returned into typed values, which `oracle/` compares. Start with `observed.rs`.
 
 mod messages;
 pub(crate) mod observed;

@@ -12,7 +12,7 @@ const GRAPHQL_INTERNAL_ERROR: &str = "INTERNAL_SERVER_ERROR";
 /// What one request asks for. A batch counts as one operation.
 pub(crate) struct Operation {
     pub(crate) name: String,
-    /// It is a GraphQL query.
+    /// True if the operation is a GraphQL query.
     pub(crate) only_reads: bool,
 }
 

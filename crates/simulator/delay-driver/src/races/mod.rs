@@ -1,4 +1,5 @@
-//! Races that no test exercises: those of `delay_testkit::race`, of a list of operations, and of `--race-requests`.
+//! Makes calls run concurrently that a test only runs one after another, and searches those *generated races*. The calls come from
+//! `delay_testkit::race`, from a list of operations, or from `--race-requests`. Start with `functions.rs`, the simplest of the three.
 //!
 //! The default schedule of a test runs all calls serially, and reports what can be called. From that, this module makes
 //! *scenarios*, and gives each a search of its own. `serial.rs` judges every execution of a scenario.

@@ -1,7 +1,8 @@
-//! Tries the places that sweeps cannot: runs the default schedule with one deviation, for each place that is left.
+//! Tries the places that sweeps (`sweeps.rs`) cannot: runs the default schedule with one deviation, for each place that is left.
 //!
 //! Sweeps cannot hold back requests or make a task late, and they do not apply if the user limits the delays.
 //! The places of the baseline come first, then the others in the workspace's code, and then those within dependencies.
+//! `crates/simulator/delay-sim/src/history/places.rs` defines places.
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 /// While this strategy has work, it chooses one schedule in so many.
 const TURN_PERIOD: u64 = 2;
 
-/// The most deviations after those that have led to a condition.
+/// The maximum number of deviations after those that have led to a condition.
 const FURTHER_DELAYS_MAX: usize = 2;
 
 /// A default search does not end before each milestone has had this many schedules, or all that it has.

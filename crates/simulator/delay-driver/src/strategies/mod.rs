@@ -1,4 +1,5 @@
-//! Chooses the schedules of one search, from a list of strategies.
+//! Chooses which schedule a search runs next, from a list of strategies. Start with [`Sampler`] in this file.
+//! `crates/simulator/delay-sim/src/history/places.rs` defines places, and `sweeps.rs` defines sweeps.
 //!
 //! | strategy | what it runs |
 //! |---|---|

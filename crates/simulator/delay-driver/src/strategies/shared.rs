@@ -13,7 +13,7 @@ use delay_sim::wire::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most delays in a sample, unless the user sets `--max-delays`.
+/// The maximum number of delays in a sample, unless the user sets `--max-delays`.
 const DEFAULT_DELAYS_MAX: u32 = 3;
 
 /// The seeds to try even if nothing races, because `select!` and hash orders depend on the seed.
@@ -58,7 +58,7 @@ pub(crate) struct CompleteBound {
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Coverage {
     pub(crate) schedules: u64,
-    /// The most deviations in one schedule.
+    /// The maximum number of deviations in one schedule.
     pub(crate) most_delays: usize,
     /// The places in the code at which some execution has offered a deviation.
     pub(crate) places: BTreeSet<u64>,

@@ -1,4 +1,5 @@
 //! Stratified sampling by the number of delays (Desai et al., Figure 7), and within a stratum by place in the code.
+//! `crates/simulator/delay-sim/src/history/places.rs` defines places.
 //!
 //! An execution has thousands of steps, but most of them repeat a few hundred places. Spreading delays over places instead of
 //! steps gives a line that runs once about the same chance as a line in a loop. A sample with `n` delays takes a schedule that

@@ -1,4 +1,5 @@
 //! Tries the places of a long test, which cannot afford a schedule for each.
+//! `crates/simulator/delay-sim/src/history/places.rs` defines places.
 //!
 //! A *sweep* is one schedule that deviates once at every place that has had no deviation yet. Its delays can reveal
 //! further races, such as those with a task that the test otherwise aborts before it runs. The next sweep includes those places.

@@ -1,4 +1,5 @@
 //! How a test with nodes divides its time, what its result says, and when it asks for a fast build.
+//! `cargo-delay/src/unchanged/build/fast.rs` defines the fast build.
 
 use super::fake::{Fake, statement, survey};
 use crate::{budget::Budget, driver::Driver, survey::Stop};

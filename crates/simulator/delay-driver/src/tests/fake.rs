@@ -1,4 +1,4 @@
-//! A [`Runner`] without processes or real time. Its test is a row of steps, each of which is a place that can be delayed.
+//! A [`Runner`] without processes or real time. The fake test is a row of steps, each of which can be delayed.
 
 use crate::{
     budget::Budget,

@@ -1,4 +1,4 @@
-//! The strategies, the phases and the minimiser, against a fake test whose executions are logged.
+//! Tests the strategies, the phases and the minimiser against a fake test whose executions are logged. Start with `fake.rs`.
 
 mod accepted;
 mod alone;

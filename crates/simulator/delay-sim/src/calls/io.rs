@@ -18,7 +18,7 @@ use crate::{
 };
 use libc::{c_void, iovec, msghdr, sockaddr};
 
-/// The most that one `sendfile` moves. Callers have to expect less than they ask for.
+/// The maximum number of bytes that one `sendfile` moves. Callers have to expect less than they ask for.
 const SENDFILE_BYTES_MAX: usize = 16 << 20;
 
 impl Descriptor<'_> {

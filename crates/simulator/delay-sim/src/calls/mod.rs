@@ -1,4 +1,5 @@
-//! The functions of libc that the simulator replaces, by subject. Each is defined with `wrap!`.
+//! The functions of libc that the simulator replaces, with one file for each subject. Start with `wrap.rs`, which has the macro
+//! `wrap!` that defines them.
 //!
 //! The loader finds these functions before libc's (`server/`), for every library of the process and for this one too. While a
 //! thread is inside the simulator, they pass the call on. A function without a wrapper goes to the real libc, even if glibc builds

@@ -135,7 +135,7 @@ impl<T> Register for *mut T {
 
 /// A function of libc that has a wrapper. The linker puts all of these side by side.
 pub(super) struct Function {
-    /// It ends in a zero byte.
+    /// The function's name, with a zero byte at the end.
     name: &'static str,
     address: AtomicUsize,
 }

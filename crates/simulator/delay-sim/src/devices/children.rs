@@ -1,7 +1,7 @@
 //! The choice to delay a new child process.
 //!
-//! Most tests wait for a child right after they have started it, and then a delay changes nothing. So the search is offered the
-//! choice only in hindsight: if the test uses a file, a server or another child, or writes to a pipe, before it next waits for a child.
+//! A test usually waits for a child right after starting it, and then a delay changes nothing. So the search is offered the choice
+//! only in hindsight: if the test uses a file, a server or another child, or writes to a pipe, before it next waits for a child.
 //!
 //! A delayed child is *late*: it stays stopped while the test sleeps, for up to 100 ms. A wait with a timeout may be a wait for that
 //! child, and so may a sleep after a look at the child's status. Both end the lateness.

@@ -16,7 +16,7 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-/// The most disk states of one crash. A step cannot have more alternatives.
+/// The maximum number of disk states of one crash. A step cannot have more alternatives.
 pub(crate) const STATES_MAX: u8 = u8::MAX;
 
 /// What comes after a crash point.

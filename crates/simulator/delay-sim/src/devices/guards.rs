@@ -31,7 +31,7 @@ const SUSPECTS_MAX: usize = 4;
 pub(crate) struct FailurePlace {
     /// How many of the user's functions are on the stack, and at least 1.
     pub(crate) depth: usize,
-    /// It is the outermost of those functions itself, and no code that this function has called.
+    /// True if this point is in the outermost of those functions itself, and not in code that this function has called.
     pub(crate) is_outermost: bool,
 }
 
@@ -236,7 +236,7 @@ impl Guards {
         let Some(timer) = scheduler.me().timer.take() else { return };
         sleeps.forget_choices(scheduler.processes[scheduler.current].sleep);
         if timer.is_timeout {
-            // It drops its future at that await in any case, so it serves as a sleep.
+            // This timeout drops its future at that await in any case, so the timeout serves as a sleep.
             if let Some(&Expiry { step, .. }) =
                 self.progress(scheduler.who()).earlier.iter().find(|it| it.stack == timer.stack)
             {

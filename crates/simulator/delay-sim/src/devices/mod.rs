@@ -1,4 +1,5 @@
-//! The parts of a simulated program's surroundings, and of tokio, that have state of their own. All of this is safe code.
+//! The simulated parts of tokio and of a program's surroundings, such as tasks, timers, hosts, the disk and connections to servers.
+//! Each part with state of its own is a *device*. Start with [`Devices`] in this file, then `tasks.rs`. All of this is safe code.
 //!
 //! Each device owns its state. Its methods get the [`Scheduler`], and any other device that they need, as parameters.
 

@@ -125,7 +125,7 @@ pub(crate) enum Source {
 pub(crate) struct Outages(Vec<(Outage, Source)>);
 
 impl Outages {
-    /// The most milliseconds that a write or a sync takes now, if disks are slow.
+    /// The maximum number of milliseconds that a write or a sync takes now, if disks are slow.
     pub(crate) fn disk_latency(&self) -> Option<u32> {
         self.0.iter().find_map(|(outage, _)| if let Outage::SlowDisks(most) = outage { Some(*most) } else { None })
     }

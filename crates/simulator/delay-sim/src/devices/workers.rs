@@ -27,7 +27,7 @@ struct Pool {
     size: usize,
     /// How many workers tokio has started.
     threads: usize,
-    /// Its polls run on the threads that tokio has started, and `size` counts those that are ready for that.
+    /// True if the pool's polls run on the threads that tokio has started. `size` then counts the threads that are ready for that.
     borrows_threads: bool,
     /// The tasks that have a worker, and the entries of the log at which they took it.
     polling: Vec<(usize, Option<u32>)>,
@@ -56,7 +56,7 @@ pub(crate) struct Seat {
     lifo_polls: u32,
     /// What `worker_index` has told its present poll.
     index: Option<usize>,
-    /// Its present or last poll has called `yield_now`.
+    /// True if the task's present or last poll has called `yield_now`.
     has_yielded: bool,
 }
 
@@ -128,7 +128,7 @@ impl Workers {
             let pool = job.and_then(|job| self.pools.get_mut(&job.runtime));
             let Some(pool) = pool.filter(|pool| pool.polling.len() >= pool.size) else { return Some(next) };
             pool.waiting.push_back(next);
-            // They have won a race for their workers.
+            // The tasks that are being polled have won a race for their workers.
             for entry in pool.polling.iter_mut().filter_map(|(_, entry)| entry.take()) {
                 scheduler.history.log.entries[entry as usize].meet_rival(scheduler.steps + 1);
             }

@@ -38,11 +38,11 @@ pub(crate) struct Entry {
     pub(crate) is_new_call: bool,
     /// The process went on to touch shared memory in code that has no steps.
     pub(crate) hides_more: bool,
-    /// It is an atomic operation in unsafe code, so plain accesses to shared memory may follow it.
+    /// True if the step is an atomic operation in unsafe code, so plain accesses to shared memory may follow.
     pub(crate) may_guard_memory: bool,
-    /// It is the last of its turn, or makes another process ready.
+    /// True if the step is the last of its turn, or makes another process ready.
     pub(crate) hands_over: bool,
-    /// It is a choice at a request to a server, and its address is its place.
+    /// True if the step is a choice at a request to a server. `address` then holds the step's place.
     pub(crate) is_request: bool,
     /// For an operation, [`Relevance::Baseline`] means that it overlaps with a line of another process.
     pub(crate) relevance: Relevance,

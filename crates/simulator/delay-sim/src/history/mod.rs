@@ -1,4 +1,5 @@
-//! What an execution has done so far, and which of its steps race. The scheduler writes this record, and `report/` reads it.
+//! Records what an execution has done so far, and which of its steps race. The scheduler writes this record, and `report/` reads it.
+//! Start with `log.rs`, the list of steps. `races.rs` finds the races among those steps.
 
 pub(crate) mod facts;
 mod io_errors;

@@ -1,4 +1,4 @@
-//! Where each event of a narrated execution comes from: the calls that have led to it, and its task.
+//! Where each event of a narrated execution (`wire/schedule.rs`) comes from: the calls that have led to the event, and its task.
 //!
 //! `current_thread` and `LocalSet` poll their tasks within one process. Schedules do not know these *local* tasks, but reports do.
 

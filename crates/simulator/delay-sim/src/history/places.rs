@@ -1,7 +1,7 @@
-//! The *place* of a step: what the steps have in common at which a deviation would have a like effect.
+//! Groups the steps at which a deviation would have a similar effect. Each group is a *place*.
 //!
-//! A place is a line of the user's code, a call of another crate, or a step within such a call. Its weight says how often the
-//! search tries the place.
+//! A place is a line of the user's code, a call of another crate, or a step within such a call. The weight of a place says how often
+//! the search tries that place. The crate's module `places` is unrelated, and is about files.
 
 use super::log::Entry;
 use crate::wire::{Kind, REQUEST, Site, WITHIN_CALL, delay, mix};
@@ -9,7 +9,7 @@ use crate::wire::{Kind, REQUEST, Site, WITHIN_CALL, delay, mix};
 /// The address of the choice whether a timeout expires.
 pub(crate) const EXPIRY: usize = 0;
 
-/// Weights of places. Most bugs are in the user's own code, and few need a delay inside one call of a lock or channel.
+/// Weights of places. Bugs are usually in the user's own code, and few need a delay inside one call of a lock or channel.
 pub(crate) const OWN: u32 = 16;
 pub(crate) const RESUME: u32 = 8;
 pub(crate) const CRATE: u32 = 4;
@@ -26,8 +26,8 @@ pub(crate) struct Racing {
 }
 
 impl Entry {
-    /// Its place and the weight of that, if a deviation here is worth a try. `nth` counts the steps of its call
-    /// that race.
+    /// The place of this step and the weight of that place, if a deviation here is worth a try. `nth` counts the racing steps of
+    /// the step's call.
     pub(crate) fn place(&self, racing: Racing, nth: u64) -> Option<(u64, u32)> {
         let Site { callee: _, caller, own } = self.site;
         let (place, weight) = match self.kind {
@@ -45,7 +45,7 @@ impl Entry {
         Some((mix(place, weight.into()), weight))
     }
 
-    /// Its place if it races, for a sweep, which cannot know that yet.
+    /// The place that this step has if it races. A sweep needs the place before it can know whether the step races.
     pub(crate) fn place_before(&self) -> Option<u64> {
         self.place(Racing { step: true, call: true, line: true, overlaps: true }, 0).map(|(place, _)| place)
     }

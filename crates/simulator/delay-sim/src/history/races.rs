@@ -21,7 +21,7 @@ const CLEARED_WORDS_MAX: usize = 1 << 10;
 pub(crate) enum Use {
     Read,
     Write,
-    /// It clones an `Arc`, or drops one that is not the last. The order of two such changes decides nothing.
+    /// The operation clones an `Arc`, or drops one that is not the last. The order of two such changes decides nothing.
     Count,
 }
 
@@ -72,7 +72,7 @@ struct Access {
 struct Word {
     /// By use, the last access of each process.
     users: [Vec<Access>; 3],
-    /// Its value, if its last access was a read.
+    /// The word's value, if the last access was a read.
     read: Option<u64>,
 }
 

@@ -1,4 +1,5 @@
-//! The functions that instrumented code calls: LLVM's hooks for atomic operations and plain accesses, the hooks in tokio, and `delay-testkit`.
+//! The entry points that instrumented code calls: LLVM's hooks for atomic operations and plain accesses, the hooks in tokio, and the
+//! functions behind `delay-testkit`. Start with `atomics.rs`, and then read `tokio.rs`.
 //!
 //! The callers are compiled by the same toolchain against the signatures here. Outside a simulation, each function does nothing
 //! but the atomic operation that it stands for.

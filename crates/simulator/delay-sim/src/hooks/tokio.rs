@@ -211,7 +211,7 @@ impl Sim {
                 let usual =
                     || env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok()).unwrap_or(STACK_BYTES);
                 threads.stacks.insert(0, if stack_bytes == 0 { usual() } else { stack_bytes });
-                // It is the hook, and not the program, that has given a converted runtime one worker.
+                // The hook, and not the program, has given a converted runtime its one worker.
                 devices.tasks.workers.asked = if mem::take(&mut devices.tasks.is_converting) { 0 } else { workers };
             }
             hook::Runtime::IsBuilt => {

@@ -18,9 +18,9 @@ use core::{
 pub(crate) enum Verb {
     Load,
     Store,
-    /// It writes this value.
+    /// The operation writes this value.
     Swap(u128),
-    /// It writes if it finds this value.
+    /// The operation writes only if it finds this value.
     CompareExchange(u128),
     Subtract,
     /// Any other read-modify-write.
@@ -44,7 +44,7 @@ macro_rules! hook {
 macro_rules! atomics {
     ($($bits:literal $word:ident $type:ty;)*) => {$(
         atomics!(@hook $bits $word $type, "load", |word| Verb::Load, Ok((*word).load(SeqCst)));
-        // Its caller ignores the result.
+        // The caller of a store ignores the result.
         atomics!(@hook $bits $word $type, "store", |word, value| Verb::Store, Ok((*word).swap(value, SeqCst)));
         atomics!(@hook $bits $word $type, "exchange", |word, value| Verb::Swap(value.into()), Ok((*word).swap(value, SeqCst)));
         atomics!(@hook $bits $word $type, "compare_exchange_val",

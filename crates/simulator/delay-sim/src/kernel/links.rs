@@ -48,7 +48,7 @@ pub(super) struct Addressed {
     pub(super) to: Endpoint,
     pub(super) bytes: Vec<u8>,
     pub(super) class: i32,
-    /// Its index in the timeline, if there is one.
+    /// The datagram's index in the timeline, if there is a timeline.
     pub(super) index: usize,
 }
 

@@ -1,8 +1,8 @@
-//! The part of Linux that has timers of its own or reaches other machines: TCP, UDP, timerfd, and epoll over these.
-//! In an incident, it also has the eventfds that wake runtimes.
+//! Simulates the parts of Linux that have timers of their own or reach other machines: TCP, UDP, timerfd, and epoll over these.
+//! In an incident, the eventfds that wake runtimes are simulated too.
 //!
-//! The table in `descriptors.rs` says which number stands for which object. Everything
-//! arrives within the call that sends it, as on loopback, unless a fault or latency holds it back. Errors are values of `errno`.
+//! Start with `descriptors.rs`, whose table says which number stands for which object. Everything that is sent arrives
+//! within the call that sends it, as on loopback, unless a fault or latency holds it back. Errors are values of `errno`.
 //! The test `kernel` of `cargo-delay/tests/unchanged` compares random sequences of calls with the real kernel.
 
 #![expect(clippy::cast_sign_loss, reason = "libc's flags are signed")]

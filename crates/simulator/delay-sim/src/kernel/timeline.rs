@@ -1,4 +1,5 @@
-//! Records the timeline of a narrated execution. The kernel borrows it during each change, because only the kernel sees what becomes of a message.
+//! Records the timeline (`wire/timeline.rs`) of a narrated execution (`wire/schedule.rs`). The kernel borrows the timeline during
+//! each change, because only the kernel sees what becomes of a message.
 //!
 //! The timeline is separate from the log of steps, which lacks the end of a long execution.
 

@@ -1,7 +1,9 @@
 //! Maps copies of the workspace's executables into this process, so that a child process can run inside the simulation.
+//! Start with [`Loader`] in this file. `image.rs` is one copy in memory.
 //!
-//! Each running *program* has a copy of its own, with its own statics, std and tokio. libc and the simulator are shared. cargo-delay has
-//! read the ELF file, and has refused whatever this loader does not know (`crates/simulator/delay-binaries/src/loading.rs`).
+//! Each running program (`wire/executable.rs`) has a copy of its own, with its own statics, std and tokio. libc and the simulator are
+//! shared. cargo-delay has read the ELF file, and has refused whatever this loader does not know
+//! (`crates/simulator/delay-binaries/src/loading.rs`).
 //!
 //! # Why this is sound
 //! **Addresses.** The server reserves one range, the *arena*, with a slot for each possible copy. Only this module maps memory there.

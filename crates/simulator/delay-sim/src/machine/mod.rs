@@ -1,4 +1,5 @@
-//! The processor and the process: stacks, coroutines, snapshots of memory, and the real clocks. Nothing here knows of schedules.
+//! Low-level access to the processor and the process: stacks, coroutines, snapshots of memory, and the real clocks.
+//! Nothing here knows of schedules. Start with `gates.rs`, which starts simulated threads and switches between them.
 //!
 //! `context.rs`, `gates.rs`, `leases.rs` and `snapshot.rs` do what Rust has no rules for. Each states at its top why that is sound, and what it
 //! only assumes. Everything else calls libc with pointers to its own locals.

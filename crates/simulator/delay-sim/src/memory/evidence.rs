@@ -1,4 +1,5 @@
-//! Collects the events that explain a finding in a narrated execution: the earlier access, and the orderings that are too weak.
+//! Collects the events that explain a finding in a narrated execution (`wire/schedule.rs`): the earlier access, and the
+//! orderings that are too weak.
 //!
 //! A stack for every access would cost too much. So an execution that finds a conflict only names the [`Culprit`], and the driver
 //! runs the schedule again. The second execution watches for that access, and records its stack. In this file, *the culprit* is

@@ -1,4 +1,5 @@
-//! The checks for unsafe code: freed memory, data races and stale reads. `docs/guide/unsafe-code.md` describes them.
+//! Checks unsafe code for uses of freed memory, data races and stale reads. `docs/guide/unsafe-code.md` describes these checks.
+//! Start with `model.rs`, which says what each access does to the state of the checks.
 //!
 //! Freed memory is poisoned in every execution that is not an incident. The other two checks need a build with hooks on plain accesses and
 //! in std, and a [`Switch`] each. Neither check adds a step, except for the choice at a load that may be stale.

@@ -1,6 +1,7 @@
-//! Where an execution may change files. cargo-delay writes the [`Places`] of a test, and the simulator enforces them.
+//! Protects the user's files by deciding where an execution may change files. cargo-delay writes those locations, the [`Places`] of a
+//! test, and the simulator enforces them. Start with the rules below, and then read `judge.rs`, which applies the rules to a call.
 //!
-//! | place | a call that would change a file there |
+//! | location | a call that would change a file there |
 //! |---|---|
 //! | the run's temporary directory, the target directory, the disposable paths | is made |
 //! | the workspace | is redirected to a private copy; ends the execution if the copy lacks that file so far |

@@ -1,4 +1,5 @@
-//! The real side of the devices: files, connections to servers, child processes, the date, the output, and cargo-delay.
+//! Connects the simulation to the real world: files, connections to servers, child processes, the date, the output, and cargo-delay.
+//! The safe side of these is in `devices/`. Start with `outside/mod.rs` for servers and children, or with `files/mod.rs` for files.
 //!
 //! Nothing here lets another simulated thread run. These modules call libc by its usual names, which reach the real functions
 //! because the calling thread is inside the simulator (`turns/`). They pass pointers to their own locals, unless a function has a

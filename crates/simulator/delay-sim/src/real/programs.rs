@@ -1,4 +1,4 @@
-//! The state of the *programs*: the test, and those of its child processes that run inside the simulation.
+//! The state of the test, and of each of its programs (`wire/executable.rs`). Here the test counts as a program too.
 //!
 //! `loader/` gives a program its code and statics, `turns/programs.rs` ends programs, and `calls/programs.rs` starts and awaits them.
 

@@ -1,4 +1,5 @@
-//! Turns a finished execution into its answer: the events for a report, or the deviations that the search may try next.
+//! Builds the reply that cargo-delay gets after an execution: the events for a report, or the deviations that the search may
+//! try next. Start with [`replies`] in this file. `offers.rs` chooses the deviations.
 
 mod branches;
 mod nodes;

@@ -1,4 +1,4 @@
-//! What a narrated execution tells of its nodes: the timeline, and names for their tasks.
+//! What a narrated execution (`wire/schedule.rs`) reports about its nodes: the timeline, and names for their tasks.
 
 use crate::{
     devices::hosts::Hosts,

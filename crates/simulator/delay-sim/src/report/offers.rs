@@ -1,8 +1,7 @@
-//! The deviations that an execution offers to the search, one for each place that races.
+//! The deviations that an execution offers to the search, one for each place (`history/places.rs`) in which a step races.
 //!
-//! A place is known by its address, which differs from build to build. So no lot and no order depends on it.
+//! A place is known by its address, which differs from build to build. So no random draw and no order depends on that address.
 //!
-//! A place is a line of the user's code or a call of another crate in which a step races, or such a step within a call.
 //! The step to delay is drawn by *kind* first, where processes that begin at the same line are of one kind. If a delay
 //! shows that an earlier step races too, the simulator offers that step instead. The log of a long execution keeps a
 //! sample of the calls that repeat, so it still has every place.
@@ -79,7 +78,7 @@ impl Offers<'_> {
         let since = if self.scheduler.schedule.sweep.is_empty() { self.last_deviation } else { 0 };
         let mut is_last = true;
         let look = |entry: &Entry| {
-            // Its rival may be a timer, or what a process that is still ready at the end would have done.
+            // A step's rival may be unseen: a timer, or what a process that is still ready at the end would have done.
             let is_end = entry.kind.is_operation() && entry.kind != Kind::Count && std::mem::take(&mut is_last);
             let has_unseen_rival = is_end || entry.may_stall() && entry.kind != Kind::Count;
             let step = entry.rival > since || entry.too_late > 0 || has_unseen_rival && entry.step > since;

@@ -115,8 +115,8 @@ pub(crate) struct Timer {
     pub(crate) stack: u64,
     /// The same, except that all branches of a `select!` share one scope.
     pub(crate) scope: u64,
-    /// It is known to end a wait for other work.
+    /// True if the timer is known to end a wait for other work.
     pub(crate) is_timeout: bool,
-    /// It is a `Sleep` that the user's code polls itself, outside a `select!`. It may stand for slow work.
+    /// True if the timer is a `Sleep` that the user's code polls itself, outside a `select!`. Such a sleep may stand for slow work.
     pub(crate) is_own_sleep: bool,
 }

@@ -1,11 +1,11 @@
-//! The steps of an incident, which cost little unless the execution is narrated.
+//! Makes the steps of an incident cheap, unless the execution is narrated (`wire/schedule.rs`).
 //!
-//! An incident has no deviations, so nothing has to name its steps. A *light* execution therefore walks no stack,
-//! keeps no log of steps, finds no races, and offers nothing to the search. A failure is then run again with all of
-//! these, and has to do the same. So in an incident, light or not, nothing depends on the site of a step:
+//! An incident has no deviations, so nothing has to name its steps. A *light* execution therefore walks no stack, keeps no log of
+//! steps, finds no races, and offers nothing to the search. A failing execution is then run again with all of these, and has to
+//! do the same. So in an incident, light or not, nothing depends on the site of a step:
 //!
 //! - Every atomic operation is a step, and can end the turn of its process.
-//! - The random rank of a process depends on how many turns it has had, and not on how many steps.
+//! - A process's random position in the ready queue depends on how many turns the process has had, and not on how many steps.
 //! - The digest covers the turns, and not the log.
 //! - Every reading of the clock takes the same time, whoever makes it.
 //!
@@ -15,7 +15,7 @@
 use super::{Scheduler, queue::Turn};
 use crate::wire::{IDLE_STEPS, Kind, Rule};
 
-/// In an incident, a process is not suspected of spinning during this many first steps of its turn. Most turns are shorter.
+/// In an incident, a process is not suspected of spinning during this many first steps of its turn. A turn is usually shorter.
 const SHORT_TURN_STEPS: u32 = 256;
 
 /// The scheduler skips some checks while the same process keeps running. Each field is the last step for which a check is skipped.

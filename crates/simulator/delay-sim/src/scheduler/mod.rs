@@ -1,4 +1,5 @@
-//! Decides which process runs: who is ready, who waits for what, and what the schedule does at each step.
+//! Decides which process (task or thread) runs next: who is ready, who waits for what, and what the schedule does at each step.
+//! Start with [`Scheduler`] in this file, and then read `steps.rs`.
 //!
 //! The scheduler knows no device. A device calls it to take a step, to let the schedule choose an outcome, or to block and wake
 //! processes. Of the simulated kernel it knows only the next deadline, to which the clock may have to jump.
@@ -65,11 +66,11 @@ pub(crate) struct Process {
     turns: u32,
     /// The alternatives that the schedule has for its steps, by their labels and numbers.
     pub(crate) deviations: Table<(Label, u32), u32>,
-    /// Its last operation, or where it was spawned.
+    /// The site of the process's last operation, or where the process was spawned.
     pub(crate) site: Site,
     /// The user's line that has last spawned or woken it, directly or through other processes.
     client_site: Site,
-    /// It is at the step before a call on a file.
+    /// True if the process is at the step before a call on a file.
     pub(crate) is_at_file_call: bool,
     /// The schedule has delayed it in the middle of its work, and it has not had a turn since.
     pub(crate) is_delayed: bool,
@@ -79,19 +80,20 @@ pub(crate) struct Process {
     spin: Spin,
     /// How many reads of sockets and pipes in a row have found nothing.
     pub(crate) empty_reads: u32,
-    /// It is to be delayed when its operation is done.
+    /// True if the process is to be delayed when its operation is done.
     pub(crate) pauses_after: bool,
-    /// It has been delayed at one of the [`Delays::barriers`].
+    /// True if the process has been delayed at one of the [`Delays::barriers`].
     has_met_barrier: bool,
     /// The call at which it lets another pass each time.
     takes_turns_at: Option<Site>,
-    /// Its present call is one of those that a long execution does not log.
+    /// True if the process's present call is one of those that a long execution does not log.
     is_thinned: bool,
 
     pub(crate) past: Past,
     /// The request whose answer has led to its present turn (`history/overlaps.rs`).
     pub(crate) cause: Option<usize>,
-    /// Its rival has passed. If its present call waits for that one's lock, it goes on as soon as that is free.
+    /// True if the rival of this delayed process has passed. If the present call waits for the rival's lock, the process goes on as
+    /// soon as that lock is free.
     is_hurried: bool,
     /// At how many more wake-ups it comes before its waker.
     favours: u32,

@@ -1,4 +1,4 @@
-//! The processes of *programs*: child processes of the test that run inside the simulation.
+//! The simulated processes that belong to programs (`wire/executable.rs`).
 //!
 //! A process of a program has that program in its name, as in `tool 2/thread 1`. So the threads of one invocation keep their
 //! names, whatever the other invocations do.

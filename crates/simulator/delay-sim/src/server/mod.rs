@@ -1,4 +1,5 @@
-//! Takes over the test binary before its `main`, reads the requests of cargo-delay, and writes the answers.
+//! Takes over the test binary before its `main`, reads cargo-delay's requests to run a schedule, and writes the answers.
+//! Start with this file, and then read `runner.rs`.
 //!
 //! `runner.rs` says why forking and reusing processes is sound. The other `unsafe` here sets up the process before the program
 //! runs, and passes libc pointers to its own locals.

@@ -1,4 +1,4 @@
-//! Runs several incidents from one *start*: the state of a cluster when its test calls `explore_from_here`.
+//! Runs several incidents from one *kept start*: the state of a cluster when its test calls `explore_from_here`.
 //!
 //! On request, a runner stops at that call and becomes the server of further runners. Each of those is a fork that reads one request,
 //! takes over the sample of that request, and goes on from the call. An empty request gives the start up.

@@ -14,7 +14,7 @@ use crate::{
     wire::{Act, Disruption, Fact, Injection, Kind, MILLISECOND, Site, mix},
 };
 
-/// Most writes only reach the page cache. On a slow disk, one write in this many has to wait.
+/// A write usually only reaches the page cache. On a slow disk, one write in this many has to wait.
 const SLOW_WRITE_PERIOD: u64 = 8;
 
 pub(crate) const LOSES_WRITE: &str = "has a write lost although it succeeds, and its connection reset";

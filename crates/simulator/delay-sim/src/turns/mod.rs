@@ -1,4 +1,5 @@
-//! Gives the state of the execution to the thread whose turn it is, and passes the turn on where that thread steps or blocks.
+//! Lets the simulated threads take turns. The running thread gets all state of the execution as a [`Sim`], and passes the turn on
+//! where it takes a step or blocks. Start with `Sim` in this file, and then read `steps.rs`.
 //!
 //! # Why the state needs no lock
 //! Simulated threads run one at a time, and a gate orders each turn after the one before (`machine/gates.rs`). The thread that has

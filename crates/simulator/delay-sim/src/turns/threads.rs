@@ -19,7 +19,8 @@ const MAIN_STACK_BYTES: usize = 8 << 20;
 
 pub(crate) type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
 
-/// Its destructor ends a thread's part in the simulation, in glibc's last round, after those of the program's thread-locals.
+/// The destructor of this key ends a thread's part in the simulation. It runs in glibc's last round of destructors, after those of
+/// the program's thread-locals.
 static LAST_ROUND: LazyLock<libc::pthread_key_t> = LazyLock::new(|| {
     let mut key = 0;
     // SAFETY: it writes a local.

@@ -1,7 +1,7 @@
 //! The threads of the processes, and the workers that poll tasks.
 //!
 //! A task may be stopped with a thread-local borrowed or a lock held. So, as on tokio, a task borrows a worker thread for one poll.
-//! Most polls follow each other on the same worker, without a switch.
+//! Consecutive polls usually run on the same worker, without a switch.
 //!
 //! The workers are threads of the simulator's own. But if a runtime has hooks for the start or end of its threads, tokio lends
 //! the simulator those threads, and drives its I/O on others.

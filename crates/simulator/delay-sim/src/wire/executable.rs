@@ -1,4 +1,5 @@
-//! Describes the workspace's executables to the simulator, which runs them as *programs* inside the test's process.
+//! Describes the workspace's executables to the simulator. A child process that the simulator runs from one of those, inside the
+//! test's own process, is called a *program*.
 //!
 //! cargo-delay reads each ELF file, so the simulator's loader needs to know nothing of that format.
 

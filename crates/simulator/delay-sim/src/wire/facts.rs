@@ -5,7 +5,7 @@ use crate::text::{named, record};
 use std::fmt;
 
 named! {
-    /// What an execution has shown about itself.
+    /// What an execution has shown about itself. Some facts come with a text.
     Fact {
         /// libtest has started the test's thread through the simulator. Without this, nothing was simulated.
         HasBody = "has-body",
@@ -14,7 +14,7 @@ named! {
         HasTasks = "has-tasks",
         /// A `select!` has begun at a random branch.
         Selects = "selects",
-        /// It has asked for random numbers, other than the keys of std's hash maps.
+        /// The program has asked for random numbers, other than the keys of std's hash maps, and has got them from the seed.
         Draws = "draws",
         /// The test's own code has led to the keys of std's hash maps being drawn.
         DrawsHashKeys = "draws-hash-keys",
@@ -36,9 +36,9 @@ named! {
         HasOrders = "has-orders",
         /// The test leaves its flavor to the default.
         MayConvert = "may-convert",
-        /// It pauses tokio's clock, which only `current_thread` can do.
+        /// The test pauses tokio's clock, which only `current_thread` can do.
         PausesTime = "pauses-time",
-        /// With their names, each before a tab.
+        /// The test has nodes. The text has their names, each followed by a tab.
         HasNodes = "has-nodes",
         /// A program that listens has become a node, although the test has not started that program through `Node::start`.
         HasServerNodes = "has-server-nodes",
@@ -48,38 +48,40 @@ named! {
         OutlivesNode = "outlives-node",
         /// Two nodes have written to one file. The text is the name of the first such file.
         NodesShareFile = "nodes-share-file",
-        /// The names of the hosts, each with a tab after it. Only an execution with a timeline says this.
+        /// The text has the names of the hosts, each followed by a tab. Only an execution with a timeline reports this.
         Hosts = "hosts",
-        /// For each stack of a narrated execution that uses a socket: its number, a space, std's type for that socket, and a tab.
+        /// For each stack of a narrated execution that uses a socket, the text has the stack's number, a space, std's type for that
+        /// socket, and a tab.
         SocketTypes = "socket-types",
         /// The runtime of the test's function has run a task on that function's thread.
         BodyRunsTasks = "body-runs-tasks",
-        /// It has sent or connected to a simulated socket.
+        /// The program has sent or connected to a simulated socket.
         UsesNetwork = "uses-network",
         /// A test with a `Node` has called `limit_outages`, `skew` or `drift`. So it gets incidents even without any fault.
         StatesEnvironment = "states-environment",
         /// The test has called `skew` or `drift`.
         AllowsWrongClocks = "allows-wrong-clocks",
-        /// With each [`AllowedFault`] and a tab after it.
+        /// The text has each [`AllowedFault`], followed by a tab.
         AllowedFaults = "allowed-faults",
-        /// With the [`Incident`](super::Incident) that took place.
+        /// The text is the [`Incident`](super::Incident) that took place.
         Incident = "incident",
-        /// With the [`Scale`](super::Scale) that it was asked to measure.
+        /// The text is the [`Scale`](super::Scale) that the execution was asked to measure.
         Scale = "scale",
-        /// Its incident has had an outage, and the test had not stated the limits of those.
+        /// The incident has had an outage, and the test had not stated the limits of outages.
         HasUnstatedOutage = "has-unstated-outage",
-        /// It has come to a step at which a node may crash.
+        /// The execution has come to a step at which a node may crash.
         MayCrash = "may-crash",
-        /// With each [`FaultPoint`] and a tab after it. Only an execution without deviations says this, along with its branches.
+        /// The text has each [`FaultPoint`], followed by a tab. Only an execution without deviations reports this,
+        /// along with its branches.
         FaultPoints = "fault-points",
-        /// With the number of all crash points, of which a long execution lists only some.
+        /// The text is the number of all crash points, of which a long execution lists only some.
         CrashPoints = "crash-points",
         /// The workload of a `crash_test` shares a thread or a runtime with the rest of the test.
         SharesThreads = "shares-threads",
-        /// With a [`Branch`] and a tab for each deviation that has crashed a node. Its alternative is an upper bound on the number of
-        /// disk states, which is exact if the deviation has chosen the last state.
+        /// The text has a [`Branch`] and a tab for each deviation that has crashed a node. The branch's alternative is an upper bound
+        /// on the number of disk states, which is exact if the deviation has chosen the last state.
         Crashes = "crashes",
-        /// If it fails, it has only stopped at an injected I/O error.
+        /// If the test fails, it has only stopped at an injected I/O error.
         StopsAtIoError = "stops-at-io-error",
         /// tokio is built without the multi-threaded runtime.
         CannotConvert = "cannot-convert",
@@ -91,11 +93,12 @@ named! {
         HasOwnTimer = "has-own-timer",
         /// Two lines of the workspace's code overlap. See [`Relevance`](super::Relevance).
         Overlaps = "overlaps",
-        /// A task was late. With the milliseconds.
+        /// A task was late. The text is the lateness in milliseconds.
         IsLate = "is-late",
-        /// The test has started a real child process. With the reasons why those children were not simulated, each before a tab.
+        /// The test has started a real child process. The text has the reasons why those children were not simulated,
+        /// each followed by a tab.
         HasChildren = "has-children",
-        /// The test has started a simulated program. With the names of the executables, each before a tab.
+        /// The test has started a simulated program. The text has the names of the executables, each followed by a tab.
         HasPrograms = "has-programs",
         /// A child process may have run at the same time as a node: the test has started, signalled or waited for a child after its
         /// first node began, or a child was still there at the end. Such a test gets no random incidents.
@@ -104,29 +107,30 @@ named! {
         HasLateChild = "has-late-child",
         /// A child process that was to be delayed has ended before the simulator could stop it.
         MissesChild = "misses-child",
-        /// It was late for its own `timeout` or `select!`.
+        /// A task was late for its own `timeout` or `select!`.
         Cancels = "cancels",
-        /// If it fails, it has made no new call since a timeout expired. With the time of the expiry, less the lateness.
+        /// If the test fails, the failing task has made no new call since a timeout expired. The text is the time of the expiry in
+        /// nanoseconds, less the lateness.
         GivesUp = "gives-up",
-        /// With a [`Suspect`] and a space for each expired timer that may only guard against a hang.
+        /// The text has a [`Suspect`] and a space for each expired timer that may only guard against a hang.
         Suspects = "suspects",
-        /// The timer of its probe has expired only after the work beside that timer had begun.
+        /// The timer that the execution probes has expired only after the work beside that timer had begun.
         ProbeCutsWork = "probe-cuts-work",
-        /// With the scope of each timer that has fired, and a space after it.
+        /// The text has the scope of each timer that has fired, followed by a space.
         Fired = "fired",
         /// The user's code has polled one of tokio's resources with a limited cooperative budget.
         UsesBudget = "uses-budget",
         /// A task was made to use up that budget.
         Yields = "yields",
-        /// If it fails, it has not waited for work that the schedule holds back for longer than a test has to expect.
+        /// If the test fails, it has not waited for work that the schedule holds back for longer than a test has to expect.
         DoesNotWait = "does-not-wait",
-        /// A timer was set when it ended.
+        /// A timer was still set when the execution ended.
         HasTimer = "has-timer",
         /// A `current_thread` test ran on the multi-threaded runtime.
         IsConverted = "is-converted",
         /// The test has asked that its set-up is not explored. In a narrated execution, the text is the last step of the set-up.
         SkipsSetUp = "skips-set-up",
-        /// It has more events than are kept.
+        /// The execution has more events than the log keeps.
         IsTooLong = "is-too-long",
         /// See [`IDLE_STEPS`](super::IDLE_STEPS).
         Idles = "idles",
@@ -134,13 +138,13 @@ named! {
         HasLeapt = "has-leapt",
         /// Nothing has woken the body for long, and no timer did then.
         IsStuck = "is-stuck",
-        /// With the callers of the first few, as [`Addresses`](super::Addresses).
+        /// The program has panicked. The text has the callers of the first few panics, as [`Addresses`](super::Addresses).
         Panic = "panic",
-        /// With the name of the task or thread.
+        /// A stack has overflowed. The text is the name of the task or thread.
         Overflow = "overflow",
-        /// With the [`Culprit`](super::Culprit) of its first data race.
+        /// The text is the [`Culprit`](super::Culprit) of the execution's first data race.
         DataRace = "data-race",
-        /// With the number of plain accesses that the checks of memory have seen, if there were any.
+        /// The text is the number of plain accesses that the checks of memory have seen, if there were any.
         CheckedAccesses = "checked-accesses",
         /// The checks of memory have stopped at an atomic operation in assembly. The text is its file and line.
         RunsAssembly = "runs-assembly",
@@ -151,7 +155,7 @@ named! {
         HasWeakAtomics = "has-weak-atomics",
         /// The program does not get its memory from `malloc`, so only its statics and stacks can be checked.
         HasOtherAllocator = "has-other-allocator",
-        /// With an [`Evaluation`] and a tab for each `sometimes!` line that it has evaluated.
+        /// The text has an [`Evaluation`] and a tab for each `sometimes!` line that the execution has evaluated.
         Conditions = "conditions",
         /// The execution has changed a file that other executions can see, or has bound a Unix socket. So two cannot run at once.
         SharesFiles = "shares-files",
@@ -166,45 +170,52 @@ named! {
         KeepsStart = "keeps-start",
         /// The execution did not begin at `main`, but is a fork of a process that has paused at `explore_from_here`.
         IsFromKeptStart = "is-from-kept-start",
-        /// With the caller of the panic, or the callers of all such panics with spaces between them.
+        /// A task has panicked, and nobody has awaited the task. The text is the caller of the panic, or the callers of all such
+        /// panics with spaces between them.
         UnjoinedPanic = "unjoined-panic",
-        /// With the names of the environment variables that it has found set, each after a space.
+        /// The text has the names of the environment variables that the program has found set, each after a space.
         ReadsVariables = "reads-variables",
-        /// With each [`Branch`] and a tab after it. An execution that has too many does not say this.
+        /// The text has each [`Branch`], followed by a tab. An execution with too many branches does not report this.
         Branches = "branches",
-        /// It has bound or sent a datagram to an address outside the test, in words.
+        /// The program has tried to bind, connect or send a datagram to an address outside the test. The text is that address.
         Unreachable = "unreachable",
-        /// With the addresses and host names to which it got no connection, each before a tab.
+        /// The text has the addresses and host names to which the program got no connection, each followed by a tab.
         Refused = "refused",
-        /// With the ports and Unix sockets at which the test or its children have listened, each before a tab.
+        /// The text has the ports and Unix sockets at which the test or its children have listened, each followed by a tab.
         Binds = "binds",
-        /// It has had a real connection.
+        /// The execution has had a real connection.
         UsesServer = "uses-server",
         /// A server has closed a connection that the test still used.
         ServerHangsUp = "server-hangs-up",
-        /// With each [`Database`] that a server has created or dropped, in order, and a tab after it.
+        /// The text has each [`Database`] that a server has created or dropped, in order, each followed by a tab.
         Databases = "databases",
-        /// With each origin whose databases it has all dropped again, and a tab after it. An origin is a hash of the calls that create a database.
+        /// The text has each origin whose databases the execution has all dropped again, followed by a tab. An origin is a hash of
+        /// the calls that create a database.
         Disposable = "disposable",
-        /// With the name of each writing request that a race cannot hold, a colon, a space, an [`Obstacle`](crate::scenario::Obstacle) and a tab.
+        /// For each writing request that a race cannot hold, the text has the request's name, a colon, a space, an
+        /// [`Obstacle`](crate::scenario::Obstacle) and a tab.
         Unraced = "unraced",
-        /// With each [`Obstacle`](crate::scenario::Obstacle) behind which the test may have sent requests, and a tab after it.
+        /// The text has each [`Obstacle`](crate::scenario::Obstacle) behind which the test may have sent requests, followed by a tab.
         HidesRequests = "hides-requests",
-        /// It calls an actix `App` without a socket, so the callers of a race share one instance of that `App`.
+        /// The test calls an actix `App` without a socket, so the callers of a race share one instance of that `App`.
         SharesApp = "shares-app",
-        /// Its events name tasks after the callers of a race of requests.
+        /// The execution's events name tasks after the callers of a race of requests.
         NamesHandlers = "names-handlers",
-        /// On its servers it has used only databases that it has created, and the Redis keys whose hashes follow, each before a tab.
+        /// On its servers, the execution has used only databases that it has created, and certain Redis keys. The text has the hashes
+        /// of those keys, each followed by a tab.
         OwnData = "own-data",
-        /// With the number of steps that take about as long as its servers and child processes have.
+        /// The text is the number of steps that would take about as long as the execution's servers and child processes have taken.
         OutsideWork = "outside-work",
         /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
         SkipsRealTime = "skips-real-time",
-        /// The race of its [`Scenario`](crate::scenario::Scenario) has begun. With the first and the last step of the racing calls, and a space between them.
+        /// The race of the [`Scenario`](crate::scenario::Scenario) has begun. The text has the first and the last step of the racing
+        /// calls, with a space between them.
         Raced = "raced",
-        /// With the name of the call that has begun and not returned, where the calls of a race run one after another. Else the text is empty.
+        /// Where the calls of a race run one after another, the text is the name of the call that has begun and not returned.
+        /// Otherwise the text is empty.
         OpenCall = "open-call",
-        /// With [`Addresses`](super::Addresses): for every few milliseconds of processor time, the running code of a dependency or 0.
+        /// The text has [`Addresses`](super::Addresses): for every few milliseconds of processor time, the running code of a
+        /// dependency, or 0.
         Samples = "samples",
     }
 }
@@ -226,7 +237,7 @@ record! {
         place: u64,
         /// From 1, among the points that have the same call and unsynced changes from the same calls.
         nth: u32,
-        /// With the highest alternative. For a crash, that is an upper bound on the number of disk states.
+        /// The deviation with the highest alternative. For a crash, that is an upper bound on the number of disk states.
         deviation: Deviation,
     }
 }
@@ -236,11 +247,11 @@ record! {
     #[derive(Copy)]
     AllowedFault ':' {
         fault: Fault,
-        /// The test has set the budget itself.
+        /// True if the test has set the budget itself.
         is_own: bool,
         /// The largest budget. If the test has set its own, the settings' budget does not count.
         most: u32,
-        /// The fault could have come at some call.
+        /// True if the fault could have come at some call.
         applies: bool,
         injected: u64,
     }
@@ -252,7 +263,7 @@ record! {
     Suspect ':' {
         /// A hash of the calls in which the timer is polled. It is the same in every execution of one binary.
         scope: u64,
-        /// When it expired, less the lateness.
+        /// When the timer expired, less the lateness.
         nanoseconds: u64,
     }
 }
@@ -261,7 +272,7 @@ record! {
     /// A database that a server has created or dropped.
     #[derive(Copy)]
     Database ':' {
-        /// A hash.
+        /// A hash of the database's name.
         name: u64,
         exists: bool,
     }

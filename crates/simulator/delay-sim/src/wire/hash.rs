@@ -1,4 +1,4 @@
-//! The hash function of labels, places and random draws.
+//! The hash function for labels (`history/labels.rs`), places (`history/places.rs`) and random draws.
 
 /// SplitMix64's output function over two numbers. Saved traces depend on it, so it cannot come from a library that may change.
 pub fn mix(a: u64, b: u64) -> u64 {

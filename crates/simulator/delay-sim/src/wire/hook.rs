@@ -22,15 +22,15 @@ pub enum Hook {
 #[derive(Clone, Copy, Debug)]
 #[repr(C, u8)]
 pub enum Task {
-    /// Its poll begins.
+    /// A poll of this task begins.
     Runs(u64),
-    /// It is polled with this waker.
+    /// The task is polled with this waker.
     GetsWaker(usize),
-    /// It polls a resource with this waker. The answer says whether it has used up its cooperative budget.
+    /// The task polls a resource with this waker. The answer says whether the task has used up its cooperative budget.
     UsesBudget(usize),
-    /// It polls a resource, and has no budget left.
+    /// The task polls a resource, and has no budget left.
     LacksBudget,
-    /// It calls `yield_now`.
+    /// The task calls `yield_now`.
     Yields,
     /// A `select!` is about to poll the branch at the index `first`. The answer says whether to begin with the next one instead.
     Selects {
@@ -39,18 +39,18 @@ pub enum Task {
     },
     /// A `select!` ends with the branch at this index.
     TakesBranch(u32),
-    /// It calls `block_in_place`. Before tokio 1.50, that does not wake the tasks which have yielded on its worker.
+    /// The task calls `block_in_place`. Before tokio 1.50, that does not wake the tasks which have yielded on its worker.
     BlocksInPlace {
         wakes_yielded: bool,
     },
-    /// It has polled a `JoinHandle`.
+    /// The task has polled a `JoinHandle`.
     Joins,
     /// The output of this task is taken.
     IsJoined(u64),
     Panics(u64),
-    /// Its future or its output is dropped. After a panic, that means that its `JoinHandle` is gone.
+    /// The future or the output of this task is dropped. After a panic, that means that the task's `JoinHandle` is gone.
     IsDropped(u64),
-    /// It is about to count as finished.
+    /// This task is about to count as finished.
     Ends(u64),
 }
 
@@ -64,7 +64,7 @@ pub enum Runtime {
     MayConvert,
     /// The builder has these settings. Each is 0 if the program has not set it.
     IsConfigured { stack_bytes: usize, workers: usize },
-    /// Its drivers are made.
+    /// The runtime's drivers have been built.
     IsBuilt,
     /// The address is that of a function which captures the current runtime for `delay-testkit`.
     BlocksOn { capture: usize },
@@ -122,7 +122,7 @@ pub enum Timer {
     Fires,
     /// The answer says whether the schedule has let this `Sleep` expire.
     IsElapsed(usize),
-    /// It is dropped or reset.
+    /// This `Sleep` is dropped or reset.
     Ends(usize),
     /// A `timeout` is about to poll its future. The answer says whether to leave that future unpolled.
     GuardsWork,

@@ -1,4 +1,5 @@
-//! An *incident*: the faults of one execution, each anchored at a virtual time. Saved traces hold its text.
+//! An *incident*: the faults of one execution. Saved traces hold the text of an incident.
+//! The *anchor* of a fault says when the fault comes: at a virtual time, or before a certain call of its host from that time on.
 //!
 //! Unlike a deviation, a fault of an incident names no step. So an execution can follow an incident without knowing its stacks.
 

@@ -1,4 +1,5 @@
-//! What cargo-delay and the simulator say to each other: a [`Schedule`] one way, and [`Reply`] lines the other.
+//! The messages between cargo-delay and the simulator: a [`Schedule`] one way, and [`Reply`] lines the other.
+//! Start with `schedule.rs`, and then read `reply.rs`.
 //!
 //! Both sides are built from the same sources, so only the text of [`Settings`], which traces hold, has to stay readable.
 

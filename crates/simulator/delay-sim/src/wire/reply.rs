@@ -53,7 +53,7 @@ named! {
         End = "end",
         /// The search may pick another outcome.
         Choice = "choice",
-        /// It has done so.
+        /// The schedule has picked another outcome, or has delayed the process.
         Deviation = "deviation",
         /// A server gets a statement. The text holds no values.
         Request = "request",
@@ -162,7 +162,7 @@ record! {
         steps: u32,
         /// How many deviations of the execution come before it. The later ones do not go with it.
         after: usize,
-        /// It is a short read or a fault, and no delay.
+        /// True if the deviation is a short read or a fault, and not a delay.
         is_choice: bool,
         relevance: Relevance,
         /// The step of this execution at which it would take place.

@@ -1,4 +1,6 @@
 //! The request for one execution: a schedule, and the limits of that execution.
+//!
+//! An execution is *narrated* if it reports its events, instead of the deviations to try next ([`Limits::is_narrated`]).
 
 use super::{
     hash::mix_bytes,

@@ -1,4 +1,4 @@
-//! The *timeline* of a narrated execution: what its hosts have sent and written, and the faults that they have met.
+//! The *timeline* of a narrated execution (`schedule.rs`): what its hosts have sent and written, and the faults that they have met.
 
 use super::code::Site;
 use crate::{

@@ -40,7 +40,7 @@ pub(super) const DIAGRAM_COLUMNS: usize = 80;
 const MARGIN_COLUMNS: usize = 18;
 /// The minimum width of a row's text, however long the `file:line` beside it is.
 const SENTENCE_COLUMNS_MIN: usize = 60;
-/// The most rows in a trace or a diagram, and the most activities of each row.
+/// The maximum number of rows in a trace or a diagram, and of activities in each row.
 const SAVED_ROWS_MAX: usize = 150;
 const SAVED_PARTS_MAX: usize = 4;
 
@@ -60,7 +60,7 @@ fn without_version(place: &str) -> String {
 pub(super) struct Excerpt<'p> {
     /// The executions that the timeline is compared with.
     pub(super) passing: &'p [Execution],
-    /// The most rows and columns.
+    /// The maximum numbers of rows and columns.
     pub(super) rows: usize,
     pub(super) columns: usize,
     /// The ranks of the rows on the page are multiples of this.

@@ -1,7 +1,7 @@
-//! Ranks the rows of a timeline, so that a short report can show those that say the most.
+//! Ranks the rows of a timeline, so that a short report can show the most informative ones. `story/page.rs` defines ranks.
 //!
-//! The faults and the failure come first. The other rows wait in several [`Queue`]s, which take turns, so that no kind of row can
-//! crowd out the others.
+//! The faults, the failure and the other turning points (`rows.rs`) come first. Each other row joins one or more [`Queue`]s.
+//! The queues take turns to give their best row the next rank, so that no kind of row can crowd out the others.
 
 use super::{
     contrast::{self, SURPRISE_MAX},
@@ -15,31 +15,33 @@ use std::{
     collections::{HashMap, HashSet},
 };
 
-/// A row with less surprise differs from the passing executions only in its numbers, or is in most of them.
+/// The minimum surprise (`contrast.rs`) for [`Queue::Surprising`]. A row with less than the highest weight needs more.
+/// A row below this minimum differs from the passing executions only in its numbers, or occurs in most of those executions.
 const SURPRISE_MIN: u32 = 15;
-/// A word of the failure's message is rare if at most this many rows have it.
+/// A word of the failure's message counts as rare if at most this many rows contain the word.
 const MENTIONS_MAX: usize = 24;
-/// Added to the rank of a row from before `explore_from_here`.
+/// Added to the rank of a row of the set-up, which ends at `explore_from_here`, unless a queue has taken that row.
 pub(super) const SET_UP_RANK: usize = 1 << 32;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Queue {
-    /// The last message to the host that fails.
+    /// The last message that has arrived at the failing host.
     LastInput,
-    /// What the passing executions do not have, or have on another host or in another order.
+    /// The rows that the passing executions lack, or have on another host or in another order.
     Surprising,
-    /// The rows with a rare word of the failure's message, such as the value that was lost. Contrast cannot tell which value matters.
+    /// The rows that contain a rare word of the failure's message, such as the value that was lost. A comparison with passing
+    /// executions cannot tell which value matters.
     Mentioned,
-    /// What the faults have lost or held back.
+    /// The messages and writes that faults have lost or held back, failed connections, and timeouts.
     Damaged,
-    /// Observations, and the calls of clients.
+    /// The values that the test observes, and the calls of clients.
     OfClients,
-    /// Whatever happens close to the failure or to a fault.
+    /// Any row, with those closest to the failure or to a fault first.
     Nearby,
 }
 
 impl Queue {
-    /// Each queue with the distance between its turns.
+    /// Each queue with its stride: a queue with the stride `n` gets the turns `n`, `2n`, `3n` and so on.
     const STRIDES: [(Self, usize); 6] = [
         (Self::LastInput, 1),
         (Self::Surprising, 2),
@@ -50,7 +52,7 @@ impl Queue {
     ];
 }
 
-/// Whether a fault has changed what the row tells of.
+/// True if the row shows the effect of a fault: a message that is held back or lost, a lost write, a failed connection or a timeout.
 pub(super) fn is_damaged(row: &Row<'_>) -> bool {
     row.parts.iter().any(|it| match it.act {
         Act::Send => it.is_held || matches!(it.fate, Fate::Lost | Fate::Unsent),
@@ -59,7 +61,7 @@ pub(super) fn is_damaged(row: &Row<'_>) -> bool {
     })
 }
 
-/// For each row, how many rows lie between it and the failure at the end. A row near a fault counts as near too.
+/// For each row, the distance in rows to the failure at the end, or four times the distance to the nearest fault if that is less.
 fn distances(rows: &[Row<'_>]) -> Vec<usize> {
     let faults: Vec<usize> = (0..rows.len()).filter(|at| rows[*at].parts[0].is_disruption()).collect();
     (0..rows.len())
@@ -67,7 +69,7 @@ fn distances(rows: &[Row<'_>]) -> Vec<usize> {
         .collect()
 }
 
-/// The indices of the `rows` whose text has a rare word of the `message`. Only a word with a digit is likely to be a value.
+/// The indices of the `rows` that contain a rare word of the `message`. Only a word with a digit is likely to be a value.
 fn mentions(rows: &[Row<'_>], message: &str) -> HashSet<usize> {
     let is_separator = |it: char| !it.is_ascii_alphanumeric();
     let words =
@@ -81,7 +83,7 @@ fn mentions(rows: &[Row<'_>], message: &str) -> HashSet<usize> {
     found.into_values().filter(|rows| rows.len() <= MENTIONS_MAX).flatten().collect()
 }
 
-/// What the ranks of a timeline depend on.
+/// The inputs from which the rows of a timeline and their ranks are computed.
 pub(super) struct Ranking<'a, 'p> {
     pub(super) execution: &'a Execution,
     /// The timeline of that execution, up to its failure.
@@ -89,7 +91,7 @@ pub(super) struct Ranking<'a, 'p> {
     pub(super) passing: &'p [Execution],
     /// The message of the failure.
     pub(super) message: &'p str,
-    /// Messages and writes that are no text become one row for each link and period.
+    /// True if binary messages and writes are folded into summary rows (`Row::is_sum`). The messages of clients are never summed.
     pub(super) sums: bool,
 }
 
@@ -98,12 +100,12 @@ impl<'a> Ranking<'a, '_> {
         Payload::of(&row.message(self.activities)).is_opaque()
     }
 
-    /// The rows of the activities that are shown, oldest first.
+    /// The rows of the activities for which `is_shown` returns true, oldest first and with their ranks.
     pub(super) fn rows(&self, is_shown: impl FnMut(&Activity) -> bool) -> Vec<Row<'a>> {
         let mut rows = join(self.activities, is_shown);
         let surprises = contrast::surprises(&rows, self.execution, self.passing);
         rows.iter_mut().zip(surprises).for_each(|(row, surprise)| row.surprise = surprise);
-        // The calls of a history or of gRPC say more than their messages do.
+        // The calls of a history or of gRPC say more than their messages. So a client's messages count only without such calls.
         let has_calls = rows.iter().any(|row| row.parts[0].act == Act::Call);
         let is_of_client = |row: &Row<'_>| match row.parts[0] {
             Activity { act: Act::Send, host, peer, .. } => (*host == 0 || *peer == 0) && !has_calls,
@@ -121,11 +123,13 @@ impl<'a> Ranking<'a, '_> {
         rows
     }
 
-    /// For each of the `rows`, its earliest turn in any queue. The first so many rows are the `set_up`, and mostly get no turn.
+    /// For each of the `rows`, the earliest turn that any queue gives that row. The first `set_up` rows are the test's set-up,
+    /// and get a turn only if they contain a rare word of the failure's message or a change that the disk has lost.
     fn turns(&self, rows: &[Row<'a>], set_up: usize, is_of_client: impl Fn(&Row<'_>) -> bool) -> Vec<Option<usize>> {
         let (distances, mentions) = (distances(rows), mentions(rows, self.message));
         let kinds: Vec<u64> = rows.iter().map(|row| contrast::kind(row, self.execution)).collect();
-        // What the program has written for people says the most, and bytes or the housekeeping of files and connections the least.
+        // Text that the program has written for people, and the rows of clients, weigh the most. Binary data and the housekeeping
+        // of files and connections weigh the least.
         let weight = |row: &Row<'a>| match row.parts[0] {
             first if first.is_statement() || is_of_client(row) => 4,
             first if first.length > 0 && !self.is_opaque(row) => 2,
@@ -138,7 +142,7 @@ impl<'a> Ranking<'a, '_> {
         });
         let mut turns = vec![None; rows.len()];
         for (queue, stride) in Queue::STRIDES {
-            // The cost of a row in this queue, if it is a member.
+            // The cost of a row in this queue, or `None` if the row is not in the queue. The cheapest row gets the first turn.
             let cost = |at: usize| {
                 let (row, nearness) = (&rows[at], 4 * (distances[at] + 4) / weights[at]);
                 let interest = row.surprise as usize * weights[at];
@@ -150,7 +154,7 @@ impl<'a> Ranking<'a, '_> {
                     Queue::Mentioned => mentions.contains(&at).then_some(nearness),
                     _ if at < set_up => None,
                     Queue::LastInput => (Some(at) == last_input).then_some(1),
-                    // A sync has a row of its own only on a slow disk.
+                    // A sync has a row of its own only on a slow disk, so such a row is no real surprise.
                     Queue::Surprising if row.parts[0].act == Act::Sync => None,
                     Queue::Surprising => {
                         (interest >= 4 * SURPRISE_MIN as usize).then(|| 100 * SURPRISE_MAX as usize / interest)
@@ -161,7 +165,7 @@ impl<'a> Ranking<'a, '_> {
             };
             let mut members: Vec<(usize, usize)> = (0..rows.len()).filter_map(|at| Some((cost(at)?, at))).collect();
             members.sort_unstable();
-            // Each further row of one kind says less, and a further one on the same host says the least.
+            // Repetitions say little. So each earlier row of the same kind raises a row's cost, most of all on the same host.
             let mut counts = HashMap::new();
             let mut earlier = |key| *counts.entry(key).and_modify(|count| *count += 1).or_insert(0);
             for (cost, at) in members.iter_mut().filter(|_| queue != Queue::OfClients) {

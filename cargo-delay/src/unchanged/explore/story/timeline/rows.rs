@@ -1,38 +1,38 @@
-//! Joins the activities of a timeline into rows, and folds the rows that repeat.
+//! Groups the activities of a timeline into the rows of a report, and folds repeated rows into one.
 
 use delay_sim::wire::{Act, Activity};
 use std::collections::HashMap;
 
 pub(super) struct Row<'a> {
-    /// One activity, or a change and its sync, or the same message to several hosts, or consecutive writes to one connection, or
-    /// the pieces of a printed line.
+    /// The activities that the row shows. This is a single activity, a write and its sync, the same message to several hosts,
+    /// consecutive writes to one connection, the pieces of a printed line, or the syncs or losses of one moment.
     pub(super) parts: Vec<&'a Activity>,
-    /// The parts of the later rows that are folded into this one.
+    /// The `parts` of each later row that is folded into this one.
     pub(super) repeats: Vec<Vec<&'a Activity>>,
-    /// The row stands for all messages or writes of its link and period, whatever their bytes.
+    /// True if the row sums up similar messages or writes of one host between two turning points, whatever their bytes are.
     pub(super) is_sum: bool,
     /// How much the row differs from passing executions (`contrast.rs`).
     pub(super) surprise: u32,
-    /// How many rows say more about the failure. A turning point has 0.
+    /// The row's position in the order of importance (`ranks.rs`). A turning point after the set-up has the rank 0.
     pub(super) rank: usize,
 }
 
-/// The last so many messages of the host that fails are never folded.
+/// How many of the last messages from or to the failing host are never folded.
 const LAST_MESSAGES: usize = 3;
 
-/// Whether `next` goes on with the message that `first` has begun, as a body does after its length.
+/// True if `next` continues the message that `first` has begun, as when a body is written after its length.
 pub(super) fn continues(first: &Activity, next: &Activity) -> bool {
     let key = |it: &Activity| (it.act, it.connection, it.fate, it.is_held);
     first.connection > 0 && key(first) == key(next)
 }
 
-/// Whether the activity `sync` is one that makes this `write` durable, if it comes later.
+/// True if `sync` makes `write` durable, provided that `sync` comes later.
 pub(super) fn is_sync_of(sync: &Activity, write: &Activity) -> bool {
     sync.act == Act::Sync && sync.host == write.host && (sync.text == write.text || sync.text.0.is_empty())
 }
 
 impl<'a> Row<'a> {
-    /// The activities that hold the bytes of the row. A receipt has those of its send, which is among `all`.
+    /// The activities that hold the bytes of the row. For a receive, that is the matching send, which is looked up in `all`.
     pub(super) fn message(&self, all: &'a [Activity]) -> Vec<&'a Activity> {
         let (first, last) = (self.parts[0], self.parts[self.parts.len() - 1]);
         match first.act {
@@ -62,15 +62,16 @@ impl<'a> Row<'a> {
     }
 }
 
-/// Whether the conditions change here.
+/// True if the activity is a *turning point*, at which the conditions of the execution change: a fault or other deviation,
+/// a recovery, the start of a node, a panic, or a call of `explore_from_here` or `end_faults`.
 pub(super) fn is_turning_point(activity: &Activity) -> bool {
     activity.is_disruption()
         || matches!(activity.act, Act::Recovery | Act::Start | Act::Panic | Act::Explore | Act::EndFaults)
 }
 
-/// The rows of the `activities` that are shown, oldest first.
+/// Groups the `activities` for which `is_shown` returns true into rows, oldest first.
 pub(super) fn join<'a>(activities: &'a [Activity], mut is_shown: impl FnMut(&Activity) -> bool) -> Vec<Row<'a>> {
-    // `open` has the last row of each host, unless the host has read something since.
+    // `open` holds the row that each host's next activity may join. A receive by the host, or any turning point, closes that row.
     let (mut rows, mut open, mut last_turn) = (Vec::<Row<'a>>::new(), HashMap::<usize, usize>::new(), 0);
     for (index, activity) in activities.iter().enumerate().filter(|(_, it)| is_shown(it)) {
         let last = open.remove(&activity.host);
@@ -78,7 +79,7 @@ pub(super) fn join<'a>(activities: &'a [Activity], mut is_shown: impl FnMut(&Act
             last_turn = index;
             open.clear();
         }
-        // The row of the send says enough, unless a fault has come between or the receiver has been slow.
+        // A receive gets a row only if the message was held back, a turning point has come since the send, or the receiver was slow.
         if activity.act == Act::Receive {
             let sent = &activities[activity.source];
             if !sent.is_held && activity.source >= last_turn && activity.time <= sent.arrival + 1 {
@@ -102,7 +103,7 @@ pub(super) fn fold<'a>(
     rows: Vec<Row<'a>>,
     is_summed: impl Fn(&Row<'a>) -> bool,
 ) -> Vec<Row<'a>> {
-    // The copies of a message can have different fates.
+    // The copies of one message to several hosts can have different fates, so each copy is summed separately.
     let split = |row: Row<'a>| match is_summed(&row) {
         true if row.parts[0].act == Act::Send && !continues(row.parts[0], row.parts[row.parts.len() - 1]) => {
             row.parts.iter().map(|part| Row { parts: vec![part], repeats: Vec::new(), is_sum: true, ..row }).collect()

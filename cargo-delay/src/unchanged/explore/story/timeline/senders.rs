@@ -1,6 +1,6 @@
 //! Finds the line of the program that has decided to send a message or to write a record.
 //!
-//! Most programs send everything through a few helper functions, so the innermost line is the same for all messages and says nothing.
+//! Programs usually send through a few helper functions, so the innermost line is the same for all messages and says nothing.
 
 use delay_binaries::names::Frame;
 use std::{

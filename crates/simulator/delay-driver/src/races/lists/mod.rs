@@ -32,7 +32,7 @@ use std::{
 /// The schedules that a default search runs after the baseline.
 const DEFAULT_SCHEDULES: u64 = 10_000;
 
-/// The most calls that lead to a state whose pairs are enumerated, and to one of a random scenario.
+/// The maximum number of calls that lead to a state whose pairs are enumerated, and to the state of a random scenario.
 const STATE_CALLS_MAX: usize = 3;
 const RANDOM_CALLS_BEFORE_MAX: usize = 5;
 

@@ -16,7 +16,7 @@ use delay_sim::{
 };
 use std::{io, rc::Rc, time::Duration};
 
-/// The most schedules of a random scenario, or of the single delays at a large size.
+/// The maximum number of schedules for a random scenario, or for the single delays at a large size.
 const SAMPLED_SCHEDULES_MAX: u64 = 40;
 
 /// A failing scenario is reported as it is after this much time for shrinking.

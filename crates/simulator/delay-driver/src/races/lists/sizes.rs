@@ -2,7 +2,7 @@
 //!
 //! One narrated execution makes all calls of a series in turn. The *path* of a call consists of the stacks of its atomic operations.
 //! A stack is new if the latest quarter of the calls has not had it. So each doubling of a table counts, but of the splits of a
-//! tree only the first few at each depth do.
+//! tree only the first few at each depth do. `crates/simulator/delay-sim/src/wire/schedule.rs` defines narrated executions.
 
 use super::{
     racer::{Depth, Racer, Reach},

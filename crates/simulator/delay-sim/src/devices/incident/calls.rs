@@ -1,6 +1,6 @@
 //! The calls at which a fault of an incident can come, and which of them deserve one most.
 //!
-//! Most calls of a cluster are heartbeats. A fault shows more near a write to the disk, or at a message of a kind that is rare.
+//! The calls of a cluster are mostly heartbeats. A fault shows more near a write to the disk, or at a message of a kind that is rare.
 
 use crate::{
     devices::hosts::Hosts,

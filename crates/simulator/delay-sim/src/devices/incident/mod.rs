@@ -1,7 +1,8 @@
 //! Says when the faults of an incident begin and end. `turns/incident.rs` carries them out.
 //!
 //! A random incident is drawn while the execution runs, and its faults take the same path as those of a saved incident. The
-//! execution reports the faults that took place, with the anchors at which they did. Following that report repeats the execution.
+//! execution reports the faults that took place, with their anchors (`wire/incident.rs`). Following that report repeats
+//! the execution.
 
 mod calls;
 mod environment;

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 
 #[derive(Default)]
 pub(super) struct Exchange {
-    /// Its number among the requests of the test. A request of the service has none.
+    /// The number of the request among those of the test. A request of the service has none.
     pub(super) index: Option<usize>,
     /// The client's and the server's end of the connection. A request through the tower layer has neither, and no server.
     pub(super) sockets: Option<(usize, usize)>,

@@ -75,7 +75,7 @@ struct Request {
     choices: Vec<(Mishap, u32)>,
     /// The virtual time at which a late request reaches the relay.
     arrives: u64,
-    /// Its parent in the tree of `history/overlaps.rs`.
+    /// The request's parent in the tree of `history/overlaps.rs`.
     cause: Option<usize>,
 }
 
@@ -124,7 +124,7 @@ pub(crate) struct Delivery {
     pub(crate) bytes: Vec<u8>,
     /// The program sends no more after these bytes.
     pub(crate) shuts: bool,
-    /// It also reads no more.
+    /// True if the program also reads no more.
     pub(crate) closes: bool,
     request: Option<Request>,
     statements: Vec<Statement>,

@@ -11,7 +11,7 @@ use crate::{
 };
 use std::collections::BTreeSet;
 
-/// The most senders that are kept for one word or one driver.
+/// The maximum number of senders that are kept for one word or one driver.
 const SENDERS_MAX: usize = 16;
 
 /// A task at a line of the user's code.

@@ -407,7 +407,7 @@ impl Kernel {
         Ok(())
     }
 
-    /// Its last descriptor is closed.
+    /// Handles the close of the last descriptor of `socket`.
     pub(crate) fn hang_up(&mut self, socket: usize) {
         let linger = [0, 1].map(|nth| self.sockets[socket].option(libc::SOL_SOCKET, libc::SO_LINGER, nth));
         let stream = self.stream(socket);

@@ -27,7 +27,7 @@ const BUILT_IN: &str = "ALL AND ANY ARRAY AS BETWEEN BY CASE CAST CONFLICT DISTI
 /// What a statement does beside using tables.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Effect {
-    /// It commits or rolls back, and so uses the data of its whole transaction.
+    /// The statement commits or rolls back, and so uses the data of its whole transaction.
     EndsTransaction,
     Listens,
     /// The server ends later statements of the session that take too long.

@@ -31,7 +31,7 @@ pub(crate) enum Operation {
 }
 
 impl Operation {
-    /// Its name in reports, and its errors.
+    /// The operation's name in reports, and the errors with which the operation can fail.
     fn describe(self) -> (&'static str, &'static [i32]) {
         match self {
             Self::Open => ("opening", &[EIO]),

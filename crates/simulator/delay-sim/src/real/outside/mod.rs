@@ -46,7 +46,7 @@ const SILENCE_IF_UNWATCHED: [Duration; 2] = [milliseconds(100), milliseconds(2)]
 /// A server that is not watched gets this long for what it does not answer itself, such as the request that waited for a lock.
 const SILENCE_FOR_SIDE_EFFECTS: Duration = milliseconds(15);
 
-/// Most answers come within this time, and then a look at the server's processes may not be needed.
+/// An answer usually comes within this time, and then a look at the server's processes may not be needed.
 const QUICK_ANSWER: Duration = milliseconds(1);
 
 /// Processes that stay busy for longer without a word have other work, and are no longer waited for.
