@@ -1,8 +1,8 @@
 //! `delay` finds the bugs of async protocols that only appear under rare message orders and failures.
 //!
-//! Protocol code uses the modules here in place of tokio's: names and signatures are the same. Inside a
-//! `#[delay_test]` every task, message, choice and timer is controlled, and schedules are searched; outside one the
-//! same code runs on tokio.
+//! Protocol code uses the modules here in place of tokio's: names and signatures are the same. Inside a `#[delay_test]` every
+//! task, message, choice and timer is controlled, and schedules are searched. Each run of the test is a *controlled execution*.
+//! Outside one, the same code runs on tokio.
 //!
 //! This test usually passes on tokio. `delay` finds the schedule in which the worker reads before the value is sent:
 //!

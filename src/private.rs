@@ -1,4 +1,4 @@
-//! What the macros' expansion calls. Not for people: may change with any release.
+//! The items that the expansions of the macros call. They are not public API, and may change with any release.
 
 use delay_api::record::Observer;
 use delay_core::explorer::Explorer;

@@ -1,6 +1,6 @@
-//! The macro `receive!`: P's selective receive.
+//! The macro `receive!`: a selective receive, as in the P language, which handles, defers or ignores each message.
 //!
-//! It expands in place, so that handlers may use `?`, `return`, `break`, `continue` and `.await` of the function they stand
+//! The macro expands in place, so handlers may use `?`, `return`, `break`, `continue` and `.await` of the function they stand
 //! in. Two matches over the same arms: the first, in a loop, asks which arm a message meets without moving anything out of
 //! it; the second, outside the loop, runs the handler. A guard is evaluated once.
 

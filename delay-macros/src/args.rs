@@ -1,4 +1,4 @@
-//! What stands in the parentheses of the attribute, as written: `key = value` pairs with their spans.
+//! Parses the arguments of the attribute into `key = value` pairs with their spans.
 //!
 //! Only the grammar is judged here; the keys are known to `check` alone. A broken pair is reported and skipped, so
 //! that the pairs after it are still read.

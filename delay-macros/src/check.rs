@@ -1,4 +1,4 @@
-//! All semantic checks: which keys exist, what each takes, what fits together, which functions can be a test.
+//! Validates a parsed test: which keys exist, which values each takes, which keys fit together, and which functions can be tests.
 //!
 //! Invariants: every rejected argument yields exactly one error, which lists what is allowed; what is accepted is
 //! already in the form `expand` prints. The names of the explorers are not known here: the registry checks them when

@@ -1,4 +1,4 @@
-//! The expansion of a checked test.
+//! Generates the code for a test that `check` has accepted.
 //!
 //! Invariants: nothing here can fail. Generated names start with `__DELAY` or `__delay`, and paths are absolute or go
 //! through the facade, so that no name of the user is touched. Tokens that stand for one of the user's are placed at

@@ -1,4 +1,4 @@
-//! What is emitted when something was wrong: all errors, and a stand-in for the item that causes no further error.
+//! Generates the output for a rejected test: all errors, and a stand-in for the item that causes no further error.
 //!
 //! The stand-in keeps the user's tokens in place, so that names defined by it resolve and rust-analyzer keeps working.
 

@@ -1,4 +1,4 @@
-//! `#[derive(Input)]`: a variant is an input, and so is each of its fields.
+//! `#[derive(Input)]`, which lets a type be a symbolic input. The choice of variant is an input, and so is each of its fields.
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote, quote_spanned};

@@ -1,4 +1,4 @@
-//! The item the attribute stands on: an `async fn` with its attributes; the body stays a token group.
+//! Parses the item that carries the attribute: an `async fn` with its other attributes. The body stays a token group.
 //!
 //! The body is not parsed: a mistake in it is then reported by rustc alone, in its own words, and rust-analyzer keeps
 //! completing in half-typed code.

@@ -1,5 +1,6 @@
-//! The attribute macros of `delay`, as a pipeline: `args` and `item` read what the user wrote, `check` and `value` judge it,
-//! `expand` writes the test, `fallback` writes a stand-in when something was wrong.
+//! The procedural macros of `delay`, such as `#[delay_test]`. They work as a pipeline, which is also the order to read them in:
+//! `args` and `item` parse what the user wrote, `check` and `value` validate it, and `expand` generates the test. After an error,
+//! `fallback` generates a stand-in instead.
 //!
 //! Invariants: every mistake is reported in one go, at the user's own tokens; `expand` sees checked input only, so it
 //! cannot fail; user tokens (the body, an explorer expression) are passed on with their spans, never rebuilt.

@@ -1,4 +1,4 @@
-//! `#[observer]`: the same pipeline as for a test, for a function that is not one.
+//! `#[observer]`, which marks a function that gives `cargo delay check` its monitors. The macro uses the same pipeline as a test.
 
 use crate::{args, expand, fallback, item, value};
 use proc_macro2::TokenStream;

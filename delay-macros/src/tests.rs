@@ -1,4 +1,4 @@
-//! The pipeline without rustc: snapshots of whole expansions, and which arguments and functions are refused.
+//! Tests the macros without rustc: snapshots of whole expansions, and which arguments and functions are refused.
 //!
 //! The wording of the errors and the places they point at are fixed in `delay-macros/tests/ui`.
 

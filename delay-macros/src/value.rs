@@ -1,4 +1,4 @@
-//! One value against what its key takes: an explorer, a word, a number, a duration, a path.
+//! Validates one value against what its key takes: an explorer, a word, a number, a duration or a path.
 //!
 //! Invariant: a refusal says what the key takes, and offers the nearest word where one is near.
 

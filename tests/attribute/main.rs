@@ -1,7 +1,7 @@
 //! What `#[delay_test]` makes of functions: an ordinary test that keeps its other attributes, its result and its name, and
 //! touches no name of the user's.
 //!
-//! Most of this file is right if it compiles under the lints below and its tests pass.
+//! For nearly all of this file, the check is that it compiles under the lints below and that its tests pass.
 #![forbid(unsafe_code)]
 #![deny(
     warnings,

@@ -113,7 +113,7 @@ async fn an_endpoint_that_never_receives_holds_up_its_senders_only() {
         c.send(gamma.address("b2"), n.to_string()).await.expect("b2 is there");
         assert_eq!(guard(b2.recv()).await.message, n.to_string());
     }
-    // It is alive and its messages are in order as soon as somebody receives them.
+    // The flood is still alive, and its messages arrive in order as soon as somebody receives them.
     let mut last = None;
     while last.is_none_or(|last| last < 2_000) {
         let got = guard(b.recv()).await.message;
@@ -170,7 +170,7 @@ async fn a_peer_that_never_reads_is_given_up_and_no_send_waits_for_ever() {
     .await;
     assert!(waited);
     until_one_arrives(&sender, &mut other).await;
-    // It was given up: the beats cannot be written any more.
+    // The peer was given up: the beats cannot be written any more.
     while let Ok(1..) = guard(read.read(&mut hello)).await {}
     guard(beats).await.expect("it ends");
 }

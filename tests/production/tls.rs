@@ -161,7 +161,7 @@ async fn who_has_no_certificate_or_a_bad_one_is_shown_out() {
         [(None, "no certificate"), (Some("expired"), "expired"), (Some("foreign"), "not issued by the authority")];
     for (file, words) in cases {
         let mut stream = authority.calls("beta", beta.1, file).await;
-        // It may be shown out while it speaks.
+        // The caller may be disconnected while it writes.
         let _ = stream.write_all(&framed(&hello(VERSION, "alpha", "beta"))).await;
         guard(stream.read_u8()).await.expect_err("it is not answered");
         let told = events.with(words).await;

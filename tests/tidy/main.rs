@@ -13,7 +13,7 @@ mod world;
 use source::{Source, block, positions, read, root, sources};
 use std::{collections::BTreeSet, fs, path::Path};
 
-/// Most lines of a function, without blank lines and comments.
+/// The maximum number of lines in a function, without blank lines and comments.
 const FUNCTION_LINES: usize = 70;
 
 /// What runs at every step: no allocation of text, no locks, no dynamic calls, no maps in random order.

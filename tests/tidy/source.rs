@@ -16,7 +16,7 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// Its code before the test module at its end.
+    /// The code of the file, without the test module at its end.
     pub(crate) fn without_tests(&self) -> &str {
         let end = self.code.find("#[cfg(test)]\nmod tests {").unwrap_or(self.code.len());
         &self.code[..end]

@@ -7,7 +7,7 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-/// Most methods of a type, in all its files.
+/// The maximum number of methods of a type, in all its files.
 pub(crate) const METHODS_MAX: usize = 80;
 
 const WORLD: &str = "delay-core/src/world/";

@@ -57,7 +57,7 @@ struct Inbox<M> {
     name: String,
     /// The node that has bound the endpoint.
     host: Option<NodeId>,
-    /// Its endpoint was dropped, as in a crash. Messages are lost until it is bound again.
+    /// True if the endpoint was dropped, as in a crash. Messages are lost until the endpoint is bound again.
     is_closed: bool,
     /// In the order of arrival.
     queue: VecDeque<InFlight<M>>,

@@ -24,7 +24,7 @@ pub(crate) struct Run {
     pub(crate) nodes: Nodes,
     pub(crate) disks: Disks,
     pub(crate) specifications: Specifications,
-    /// Its inputs violate an assumption, so a failure does not count.
+    /// True if the inputs of this run violate an assumption, so a failure does not count.
     pub(crate) is_discarded: bool,
     operations_made: u64,
     /// The run ends when this is dropped.

@@ -16,7 +16,7 @@ pub(crate) type Body = Pin<Box<dyn Future<Output = ()>>>;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Version {
     Buggy,
-    /// The buggy program with its `sometimes!` lines. Most programs have none.
+    /// The buggy program with its `sometimes!` lines. Only a few programs have such lines.
     Annotated,
     /// The same driver without the mutation.
     Correct,

@@ -28,13 +28,13 @@ impl Key {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum End {
     Found,
-    /// It visited everything, or everything within its delay bound.
+    /// The search visited everything, or everything within its delay bound.
     Exhausted,
     Time,
     Memory,
-    /// Its process ended without an answer.
+    /// The run's process ended without an answer.
     Died,
-    /// It stopped early without a verdict. Only the scoreboard records such a run.
+    /// The search stopped early without a verdict. Only the scoreboard records such a run.
     Undecided,
 }
 

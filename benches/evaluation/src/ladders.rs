@@ -23,7 +23,7 @@ const HOPELESS: f64 = 2.0;
 
 #[derive(Debug)]
 pub(crate) struct Ladder {
-    /// Its directory in `examples/protocols/src`.
+    /// The protocol's directory in `examples/protocols/src`.
     pub(crate) room: &'static str,
     /// The configuration, with `#` for the size.
     what: &'static str,

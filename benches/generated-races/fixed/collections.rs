@@ -27,7 +27,7 @@ fn dash_map() {
         get(key in 0..2) => map.get(&key).map(|entry| *entry),
         remove(key in 0..2) => map.remove(&key),
         or_insert(key in 0..2) => *map.entry(key).or_insert(2),
-        // It counts one shard after another.
+        // `len` counts one shard after another.
         #[observation]
         len() => map.len(),
     }

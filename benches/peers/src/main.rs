@@ -116,7 +116,7 @@ fn executions() {
             Contestant::repeater("TraceForge, all", classes, move || traceforge::exhaust(program)),
             Contestant::sampler("bare loop, nothing recorded", None, move |n| bare::run(program, n)),
         ];
-        // It has five threads at most.
+        // loom supports at most five threads.
         if !matches!(program, Program::TwoPhaseCommit(6..)) {
             contestants.push(Contestant::sampler("loom, the first", None, move |n| loom::first(program, n)));
         }

@@ -10,7 +10,7 @@ const TURNS: usize = 5;
 /// How long a turn lasts, about, where it can be made to.
 const TURN: Duration = Duration::from_secs(1);
 
-/// Most searches in a turn. TraceForge keeps the stacks of each, and a process may have only so many mappings.
+/// The maximum number of searches in a turn. TraceForge keeps each search's stacks, and a process has a limit on memory mappings.
 const SEARCHES_MAX: u64 = 64;
 
 /// What a turn came to.

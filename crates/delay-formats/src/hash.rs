@@ -1,9 +1,11 @@
-//! The one fingerprint hasher: fixed keys, domain tags, ordered and bag combiners.
+//! The hash function for *fingerprints*, the hashes by which a search recognises a state that it has seen. "Print" is short for
+//! fingerprint.
 //!
-//! A [`Fingerprint`] is 128 bits in two independent lanes, each mixed by a folded 64 x 64 -> 128 bit multiplication. It is
-//! the same on every machine. Ordered combination is [`Fingerprint::with`]; a multiset is a wrapping sum of mixed prints
-//! (never XOR: two equal messages would cancel out). `fxhash` is only used for maps keyed by ids, through
-//! [`IdMap`] and [`IdSet`], whose iteration order is never looked at.
+//! A [`Fingerprint`] is 128 bits in two independent lanes, each mixed by a folded 64 x 64 -> 128 bit multiplication. The keys are
+//! fixed, so a fingerprint is the same on every machine. A [`Domain`] tag keeps different kinds of content apart.
+//! [`Fingerprint::with`] combines values in order; a multiset is a wrapping sum of mixed fingerprints (never XOR: two equal
+//! messages would cancel out). `fxhash` is only used for maps keyed by ids, through [`IdMap`] and [`IdSet`], which are never
+//! iterated.
 
 use std::hash::Hasher;
 

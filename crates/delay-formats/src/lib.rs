@@ -1,6 +1,9 @@
-//! What the parts of `delay` agree on: settings, results, and their forms on disk and between processes.
+//! The data types that the parts of `delay` share: settings, results, and their formats on disk and between processes.
 //!
-//! It holds no engine, so the command and deployed programs can depend on it. Internal: depend on `delay-test` instead.
+//! This crate holds no engine, so the command and deployed programs can depend on it. Internal: depend on `delay-test` instead.
+//!
+//! Read `event/mod.rs` first (what happens in an execution), then `verdict/mod.rs` (how it fails) and `trace/mod.rs` (how it is
+//! saved).
 //!
 //! Debug builds do not optimise this crate. What the engine calls at every step is `#[inline]`, and so compiled with the engine.
 

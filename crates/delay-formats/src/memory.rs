@@ -1,4 +1,4 @@
-//! Memory as the system counts it: what a process holds, and what a run may take.
+//! Asks the operating system how much memory a process uses, and how much a run may use.
 //!
 //! The numbers come from Linux's `/proc` and cgroup files. On other systems they are unknown.
 

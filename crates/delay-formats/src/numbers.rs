@@ -1,4 +1,4 @@
-//! Numbers as people read them.
+//! Formats counts and sizes for people, and parses the sizes and durations that people write.
 
 /// `1 state`, `1,234 states`.
 pub fn count(n: u64, noun: &str) -> String {

@@ -15,7 +15,7 @@ pub const INCONCLUSIVE: [&str; 3] = ["allow", "warn", "deny"];
 /// The words for what a failure beyond `max_delays` leads to.
 pub const BEYOND_BOUND: [&str; 4] = ["auto", "warn", "deny", "off"];
 
-/// Most threads that search in one test.
+/// The maximum number of threads that search in one test.
 pub const JOBS_MAX: u32 = 1024;
 
 /// Defines [`Overrides`] from a row for each setting: its field, its variable, and a function that parses the variable or says what was

@@ -1,4 +1,4 @@
-//! The panic for our own mistakes, and the text of any panic.
+//! The macro `bug!`, which panics on an internal error of `delay`, and a function that extracts the message of any panic.
 
 use std::any::Any;
 

@@ -1,4 +1,5 @@
-//! How a debug build optimises the engine. Cargo ignores the profiles of a dependency, so the user or `cargo delay` has to ask for it.
+//! The Cargo profile settings that optimise the engine in a debug build. Cargo ignores the profiles of a dependency, so the user
+//! or `cargo delay` has to set them.
 
 /// The packages that hold all code that runs at every step.
 pub const ENGINE: [&str; 2] = ["delay-core", "delay-explorers"];

@@ -1,4 +1,5 @@
-//! A hash that leaves `Sym`s out. Values that may be equal have the same, whatever their expressions.
+//! A hash of a value that skips its symbolic integers (`Sym`s). Two values that may be equal have the same hash, whatever their
+//! symbolic expressions.
 
 use crate::hash::{Domain, Fingerprint, PrintHasher};
 use std::hash::{Hash, Hasher};

@@ -1,4 +1,4 @@
-//! Places in the code, and which of them are ours. Reports blame the user's lines only.
+//! Source locations, and whether a location is in `delay`'s own code. Reports blame only the user's lines.
 
 use std::{
     cmp::Ordering,
@@ -36,7 +36,7 @@ impl Site {
         }
     }
 
-    /// Its line, from 1.
+    /// The line number, from 1.
     #[inline]
     pub fn line(self) -> u32 {
         match self {
@@ -45,7 +45,7 @@ impl Site {
         }
     }
 
-    /// Its column, from 1; 0 if it is not known.
+    /// The column number, from 1; 0 if it is not known.
     #[inline]
     pub fn column(self) -> u32 {
         self.location().map_or(0, Location::column)

@@ -1,4 +1,4 @@
-//! Says how a test fails in words that outlast edits, for the names of accepted findings.
+//! Describes how a test fails, in words that survive edits of the code. Such a *symptom* names a finding that the user has accepted.
 //!
 //! Invariant: a symptom has no line number. Users store symptoms, so their wording must not change.
 

@@ -1,4 +1,5 @@
-//! What the engine knows for certain about a test binary that `cargo delay` has built with hooks.
+//! Facts about a test binary that `cargo delay` has built with hooks on its atomics, such as its packages and statics. The
+//! command saves them beside the binary for the engine to read.
 
 use serde::{Deserialize, Serialize};
 use std::{
@@ -25,13 +26,13 @@ pub struct Map {
 /// One package, as cargo has described it to the compiler.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Package {
-    /// Its name.
+    /// The package's name.
     pub name: String,
-    /// Its major and minor version.
+    /// The package's major and minor version.
     pub version: (u32, u32),
     /// Where its manifest lies.
     pub directory: String,
-    /// It comes by a path, and not from a registry or from git.
+    /// True if the package comes from a path, and not from a registry or from git.
     pub is_local: bool,
 }
 

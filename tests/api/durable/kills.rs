@@ -38,7 +38,7 @@ fn what_was_acknowledged_survives_every_kill() {
                 other => panic!("{other}"),
             }
             if heard == after {
-                // It goes on meanwhile; where it is hit is not up to us.
+                // The process keeps running meanwhile, so we do not control where the kill hits it.
                 (0..spins).for_each(|_| std::hint::spin_loop());
                 process.kill().expect("it runs");
             }

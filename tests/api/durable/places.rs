@@ -50,7 +50,7 @@ fn names_may_be_any_text_and_a_node_has_its_own_stores() {
         let mut expected = vec![format!("{:?}", [format!("{name} outside")])];
         let mut on_none = vec![format!("{name} on none")];
         if name == "a" {
-            // It is also the store of the node without a name.
+            // The node without a name has also appended to its store `a`.
             on_none.insert(0, "a on ".to_owned());
         }
         expected.push(format!("{on_none:?}"));

@@ -30,7 +30,7 @@ fn passes<F: Future<Output = ()>>(checker: &Checker, body: impl Fn() -> F + Send
     report
 }
 
-/// It is found, and its saved trace replays.
+/// Asserts that the search finds the failure, and that the saved trace replays.
 #[track_caller]
 fn finds<F: Future<Output = ()>>(checker: &Checker, what: &str, body: impl Fn() -> F + Send + Sync) {
     use delay_formats::trace::text;

@@ -44,11 +44,11 @@ enum At {
     #[default]
     Scheduled,
     Line,
-    /// It began with this future, and has polled so many.
+    /// The task began with this future, and has polled so many.
     Polling(usize, usize),
     Dropping,
     Parked,
-    /// It was aborted, and its futures are dropped.
+    /// The task was aborted, and its futures are dropped.
     Ending,
     Over,
 }

@@ -16,7 +16,7 @@ use delay_formats::{
 };
 use std::sync::atomic::AtomicBool;
 
-/// It always fails, and says in which order what has come. No two of its executions are likely to say the same.
+/// A body that always fails, and reports what has arrived in which order. Two executions are unlikely to report the same.
 fn body() -> BodyFuture<'static> {
     Box::pin(async {
         let (sender, mut receiver) = mpsc::channel(1000);

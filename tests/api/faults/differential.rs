@@ -154,7 +154,7 @@ async fn run(me: usize, ops: Vec<Op>, shared: Shared) {
         }
     }
     all.note(&(me, seen));
-    // Its endpoint stays.
+    // Keeps the task's endpoint alive.
     std::future::pending::<()>().await;
 }
 

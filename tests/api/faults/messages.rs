@@ -238,7 +238,7 @@ fn messages_of_several_senders_may_arrive_in_any_order() {
     }
 }
 
-/// Its messages keep their order whichever tasks send them, and those of two endpoints do not, whoever sends them.
+/// The messages of one endpoint keep their order whichever tasks send them. Those of two endpoints do not, whoever sends them.
 #[test]
 fn it_is_an_endpoint_whose_messages_keep_their_order() {
     let seen = |endpoints: usize, tasks: bool| {

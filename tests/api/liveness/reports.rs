@@ -110,7 +110,7 @@ fn a_script_alone_is_blamed_only_if_the_default_schedule_fails() {
     const BLAME: &str = "the test scripts this fault, and no other order of tasks was found to pass";
     for failing in [0, 1] {
         let (_, text) = report(UP_TO_HORIZON, move || async move {
-            // It is still hot at the horizon, so no execution is known to end well.
+            // The monitor is still hot at the horizon, so no execution is known to end well.
             monitor::register(Answers { owed: 1 });
             scripted_loss().await;
             assert_ne!(choose(2).await, failing);

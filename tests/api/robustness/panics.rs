@@ -61,7 +61,7 @@ fn a_destructor_that_panics_at_the_end_of_the_execution_does_no_harm() {
             std::future::pending::<()>().await;
         });
     });
-    // It waits for something delay does not control; the body has returned, so that is no failure.
+    // The task waits for something delay does not control; the body has returned, so that is no failure.
     report.assert_passed();
 }
 

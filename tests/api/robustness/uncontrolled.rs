@@ -100,7 +100,7 @@ fn a_checker_inside_a_test_body_is_refused() {
     let report = Checker::new().check(|| async {
         Checker::new().probes(false).check(|| async {}).assert_passed();
     });
-    // It runs on a thread of its own, where no execution is in place: that is allowed, and controlled by itself.
+    // The inner checker runs on its own thread, outside any execution. That is allowed, and it controls its own executions.
     report.assert_passed();
 }
 

@@ -52,7 +52,7 @@ pub(super) fn calls<S: Sequential>(history: &[Event<S>]) -> Vec<Call<S>> {
                 let call = calls.iter_mut().rfind(|(caller, _)| *caller == client).expect("it called");
                 call.1.returned = Some((at, ret));
             }
-            // It never returns, which says all.
+            // An abandoned call never returns, so there is nothing to record.
             Event::Abandon { .. } => {}
         }
     }

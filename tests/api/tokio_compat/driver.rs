@@ -18,7 +18,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// Most schedules a test may have: past it the program is too large for a test by brute force.
+/// The maximum number of schedules of a test. A program with more is too large to test by brute force.
 const SCHEDULES_MAX: usize = 200_000;
 
 /// What a program may do that a search learns by beginning anew.

@@ -73,7 +73,7 @@ fn a_crash_aborts_what_the_node_spawned() {
     assert_eq!(first_schedule(a_crash_ends_all_of_the_node), (0, true, 5, false));
 }
 
-/// It is down when it has crashed, and not because it has nothing to do; it starts again as often as it is told to.
+/// A node is down when it has crashed, not when it has nothing to do. It restarts as often as it is told to.
 async fn comings_and_goings() -> Vec<String> {
     let (tell, mut told) = mpsc::unbounded_channel();
     let node = Node::start("node", move || {
@@ -85,10 +85,10 @@ async fn comings_and_goings() -> Vec<String> {
         seen.push(format!("{:?}", told.recv().await));
         task::yield_now().await;
         seen.push(format!("up {}", node.is_up()));
-        // It is up already.
+        // The node is up already.
         node.restart().await;
         node.crash().await;
-        // It is down already.
+        // The node is down already.
         node.crash().await;
         node.down().await;
         seen.push(format!("up {}", node.is_up()));
@@ -179,7 +179,7 @@ async fn what_outlives_a_crash(prefix: &'static str) -> Vec<(u32, Option<u32>)> 
         if mail == Mail::Kept {
             seen.push((client.recv().await.message, None));
         } else {
-            // It is lost for certain once the name is bound again.
+            // The message is lost for certain once the name is bound again.
             task::yield_now().await;
         }
         client.send(to, 100).await.expect("it is up");

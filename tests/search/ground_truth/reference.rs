@@ -1,6 +1,6 @@
 //! An independent brute force: builds the whole transition system of an op-list program and counts it.
 //!
-//! It knows nothing of the engine and shares no code with it. Invariants: a [`State`] is complete (equal states have
+//! This file knows nothing of the engine and shares no code with it. Invariants: a [`State`] is complete (equal states have
 //! equal futures, including the order of the choices within a process), so every number below is a property of the
 //! finite acyclic [`Graph`]. Keys are exact strings, never hashes: no collision can hide a state.
 
@@ -93,7 +93,7 @@ pub(crate) struct Node {
     pub(crate) deciding: Option<usize>,
     /// By process: its alternatives in order. Empty where another process decides.
     pub(crate) steps: Vec<Vec<Step>>,
-    /// Its name under each of [`KEYS`], as a small number.
+    /// The state's name under each of [`KEYS`], as a small number.
     pub(crate) keys: [usize; 3],
     pub(crate) outcome: String,
     /// What each process received (by identity) and chose.

@@ -189,7 +189,7 @@ impl Program {
     }
 }
 
-/// Three or four tasks. Most messages have a receive.
+/// Three or four tasks. A message usually has a matching receive.
 pub(crate) fn draw(random: &mut Rng) -> Program {
     let count = random.usize(3..=4);
     let mut tasks = vec![Vec::new(); count];

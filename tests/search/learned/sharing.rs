@@ -127,7 +127,7 @@ fn a_program_with_timeouts_and_faults_is_seldom_executed() {
                     for again in 0..2 {
                         client.send(to, number * 2 + again).await.expect("the server is there");
                     }
-                    // It keeps its endpoint.
+                    // Keeps the client's endpoint alive.
                     client.recv().await;
                 });
             }

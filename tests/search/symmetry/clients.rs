@@ -60,7 +60,7 @@ const SCRIPTS: [&[Op]; 7] = [
     &[Op::Yield, Op::Tell, Op::Ask, Op::Flip],
 ];
 
-/// Most states of a program that is compared with its model: that of the plain search.
+/// The maximum number of states, as the plain search counts them, of a program that is compared with its model.
 const STATES_MAX: usize = 8_000;
 
 fn states(checker: &Checker, count: usize, spawned: Spawned, script: &'static [Op]) -> (u64, u64) {

@@ -19,7 +19,7 @@ pub(crate) enum Op {
 struct Client {
     /// The op it is at.
     at: usize,
-    /// It has begun to wait there.
+    /// True if the client has begun to wait at that op.
     waits: bool,
     seen: Vec<u32>,
 }

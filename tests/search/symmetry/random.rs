@@ -68,7 +68,7 @@ enum Parent {
     JoinsAll,
     /// Aborts the others.
     JoinsOne,
-    /// They go on by themselves.
+    /// The parent leaves, and its children go on by themselves.
     Leaves,
 }
 

@@ -117,7 +117,7 @@ async fn shard(
             _ = passivation.tick() => {}
         }
     };
-    // Its entities take a moment to finish.
+    // The shard's entities take a moment to finish.
     time::sleep(Duration::from_millis(100)).await;
     announce(Serves(id, false));
     let _ = ended.send(id);

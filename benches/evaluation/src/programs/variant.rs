@@ -11,7 +11,7 @@ pub(super) enum Variant {
     Written,
     /// The periods of the background timers are shorter.
     Faster,
-    /// They are longer.
+    /// The periods of the background timers are longer.
     Slower,
     /// The tasks and nodes are started in the opposite order.
     Reversed,

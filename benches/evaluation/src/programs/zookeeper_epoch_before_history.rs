@@ -169,7 +169,7 @@ mod tests {
     #[test]
     #[ignore = "weekly tier"]
     fn two_conditions_lead_to_the_lost_write() {
-        // The clock counts executions, at about the rate of a release build. Most seeds need less than a tenth of the budget.
+        // The clock counts executions, at about the rate of a release build. A seed usually needs under a tenth of the budget.
         static EXECUTIONS: AtomicU64 = AtomicU64::new(0);
         let clock = || Duration::from_micros(250 * EXECUTIONS.load(Relaxed));
         let row = crate::programs::all().into_iter().find(|row| row.mutation == "zookeeper").unwrap();

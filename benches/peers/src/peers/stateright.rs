@@ -54,7 +54,7 @@ pub fn exhaust<P: Protocol>(protocol: P) -> Work {
     let model = ActorModel::new((), History::default())
         .actors(actors)
         .init_network(Network::new_unordered_nonduplicating([]))
-        // It searches as long as a property can still be refuted.
+        // Stateright searches only as long as a property can still be refuted.
         .property(Expectation::Always, "anything goes", |_, _| true)
         .record_msg_in(|(), history, envelope: Envelope<&P::Message>| {
             P::received(envelope.dst.into(), envelope.msg).map(|event| after(history, event))
@@ -63,6 +63,6 @@ pub fn exhaust<P: Protocol>(protocol: P) -> Work {
             P::sent(envelope.src.into(), envelope.msg).map(|event| after(history, event))
         });
     let checker = model.checker().threads(1).spawn_dfs().join();
-    // It counts the initial state as generated.
+    // Stateright counts the initial state as generated.
     Work::states(checker.unique_state_count() as u64, checker.state_count() as u64 - 1)
 }

@@ -12,7 +12,7 @@ pub const FRESH_STATICS: &str =
 pub enum Corner {
     /// The test binary has no hooks on its atomic operations.
     Unwatched,
-    /// It cannot have any here, they are not reached, or allocations are not seen.
+    /// The binary cannot have hooks here, the hooks are not reached, or allocations are not seen.
     Unhooked,
     /// Tasks write memory that the execution has not allocated.
     Lasting,
@@ -83,7 +83,7 @@ impl Corner {
         Self::StillHeld,
     ];
 
-    /// Its bit among several.
+    /// The bit of this corner in a bit set.
     #[inline]
     pub const fn bit(self) -> u32 {
         1 << self as u32

@@ -67,7 +67,7 @@ pub struct Bounded {
     pub delays: u32,
     /// The states within it.
     pub states: u64,
-    /// Most steps of an execution.
+    /// The maximum number of steps in an execution.
     pub steps: u64,
     /// If executions were cut after `steps`: the virtual time, in nanoseconds, before which none was.
     pub reach: Option<u64>,
@@ -175,9 +175,9 @@ pub struct Condition {
 pub enum ConditionStatus {
     /// No execution has evaluated it.
     NeverReached,
-    /// It was false each time.
+    /// The condition was false each time.
     NeverTrue,
-    /// It was true at least once.
+    /// The condition was true at least once.
     Held,
 }
 

@@ -61,7 +61,7 @@ impl LiveOnlyReason {
         Self::Differences,
     ];
 
-    /// Its bit among several.
+    /// The bit of this reason in a bit set.
     #[inline]
     pub const fn bit(self) -> u32 {
         1 << self as u32

@@ -1,4 +1,7 @@
-//! The numbers behind every printed promise, and the only place that builds such a sentence.
+//! What a search has covered: its counts, and the *coverage statement*, the sentences that report them to the user. No other
+//! module builds such a sentence.
+//!
+//! Read [`Coverage`] in this file first, then `summary.rs` for the short result.
 
 mod baselines;
 mod bounded;
@@ -59,7 +62,7 @@ pub struct Coverage {
     pub cache: Cache,
     /// How much of a fingerprint was kept of it.
     pub fingerprints: Fingerprints,
-    /// Most bytes it could take.
+    /// The maximum size of the cache, in bytes.
     pub cache_max: u64,
     /// Which executions were left out.
     pub reduction: Reduction,
@@ -69,7 +72,7 @@ pub struct Coverage {
     pub shared: Option<Shared>,
     /// Why nothing could be said of the program, for what a shard has seen of it: the others may have seen more.
     pub unmet: Option<String>,
-    /// Most delays of an execution.
+    /// The maximum number of delays in an execution.
     pub max_delays: Option<u32>,
     /// Executions that came to their end.
     pub executions: u64,
@@ -125,7 +128,7 @@ pub struct Coverage {
     pub sampled_frontier: u64,
     /// Steps of the longest execution (L).
     pub longest: u64,
-    /// Most states with at least two choices on one execution (U).
+    /// The largest number of states with at least two choices in one execution (U).
     pub choices: u32,
     /// Some state had at least two choices.
     pub met_choice: bool,

@@ -79,7 +79,7 @@ impl Coverage {
             .then(|| format!("shard {} of {}; `cargo delay merge` joins them", shard.number(), shard.of()))
     }
 
-    /// It names no number of delays: the schedule has its own, once it is minimised.
+    /// The text names no number of delays: the schedule has its own number, once it is minimised.
     fn how_found(&self) -> String {
         match self.mode {
             Mode::Ses | Mode::SesSs if self.probed == 0 && self.strata.is_empty() => match self.states {

@@ -189,7 +189,7 @@ impl Gap {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct InputTotals {
-    /// Their branches cost no delays.
+    /// True if branches on inputs cost no delays.
     pub are_free: bool,
     /// Whether each comparison was seen false, and true.
     pub branches: BTreeMap<String, [bool; 2]>,
@@ -225,9 +225,9 @@ impl InputTotals {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CycleSearchStats {
-    /// Its states.
+    /// The number of states in the graph.
     pub states: u64,
-    /// Its transitions.
+    /// The number of transitions in the graph.
     pub transitions: u64,
     /// Loops of it that were none when they were gone around.
     pub unconfirmed: u64,

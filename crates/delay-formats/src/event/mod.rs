@@ -1,4 +1,4 @@
-//! The event that both engines produce, and that reports, diagrams and traces are made from.
+//! The event that both engines produce, and that reports, diagrams and traces are made from. Read this file first, then `action.rs`.
 //!
 //! Causes and pins are found from the fields of an event. `wording.rs` makes its sentence, and only `trace/events.rs` reads one.
 

@@ -4,7 +4,7 @@
 
 use super::Sequential;
 
-/// Most calls that are kept. A longer history is forgotten, and its violation has no timeline.
+/// The maximum number of calls that are kept. A longer history is forgotten, and its violation has no timeline.
 const CALLS_MAX: usize = 1 << 10;
 
 #[derive(Clone)]

@@ -1,4 +1,5 @@
-//! The linearizability checker behind the model's monitor and the `History` of `delay-testkit`.
+//! Checks that concurrent calls on an object are linearizable. The model's monitor and the `History` of `delay-testkit` both use
+//! this checker. Read [`Checker`] in this file first, then `part.rs`.
 //!
 //! The checker's state is a sorted set of configurations. Each is a state of the object, with the results of the calls that
 //! have taken effect and not returned. So histories that leave the same possibilities are one state of the model.

@@ -12,7 +12,7 @@ use std::{
     iter::successors,
 };
 
-/// Most orders that are tried. Past it the report shows the longest so far, and says that.
+/// The maximum number of orders that are tried. After that the report shows the longest order so far, and says so.
 const ORDERS_MAX: usize = 1 << 15;
 
 /// A legal order. Calls are given by their indices.

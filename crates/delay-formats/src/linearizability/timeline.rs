@@ -8,7 +8,7 @@ use super::{
 use crate::numbers::count;
 use std::fmt::Write as _;
 
-/// Most calls that are drawn, so that their bars fit a terminal.
+/// The maximum number of calls that are drawn, so that their bars fit a terminal.
 const ROWS_MAX: usize = 12;
 
 /// The timeline, and why no call can follow the order.

@@ -135,7 +135,7 @@ pub struct Started {
     pub test: String,
     /// `file!()` of the test.
     pub file: String,
-    /// Its line.
+    /// The test's line in that file.
     pub line: u32,
 }
 

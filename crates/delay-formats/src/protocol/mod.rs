@@ -1,4 +1,5 @@
-//! What cargo-delay and a test binary say to each other: records in a link section, a request file, a file of events.
+//! The protocol between cargo-delay and a test binary: records in a link section, a request file, and a file of events. Read
+//! `record.rs` first, then `request.rs` and `event.rs`.
 //!
 //! Reports, summaries and the states of pins cross as values, so the command never has to parse a sentence.
 //! `docs/design/protocol.md` has examples. Invariants: every message carries or is preceded by its version; a reader

@@ -75,7 +75,7 @@ pub enum Lack {
     Lost,
     /// Events could not be made text.
     Unwritable {
-        /// Their name.
+        /// The name of those events.
         name: String,
         /// Why not.
         why: String,
@@ -215,9 +215,9 @@ struct Source {
 enum Run {
     /// None yet.
     None,
-    /// It expects a line of this number.
+    /// The recording goes on, and its next line must have the number `seq`.
     Going { process: Rc<str>, seq: u64 },
-    /// It is over.
+    /// The recording has ended.
     Ended,
 }
 

@@ -1,4 +1,5 @@
-//! Writes and reads the files in which deployed programs record their events. `delay::record` describes the format.
+//! Writes and reads the files in which deployed programs record their events. `delay::record` describes the format. Read
+//! `line.rs` first, then `writer.rs` and `merge.rs`.
 
 pub mod clock;
 pub mod line;

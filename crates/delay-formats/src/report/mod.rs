@@ -1,4 +1,5 @@
-//! The report of a failure, as rows. Both engines choose the rows, and `layout.rs` prints them for terminals, diagrams and exports.
+//! The report of a failure, as rows. Both engines choose the rows, and `layout.rs` prints them for terminals, diagrams and
+//! exports. Read [`Row`] in this file first.
 
 mod layout;
 mod wrap;

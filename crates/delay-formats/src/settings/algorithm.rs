@@ -28,7 +28,7 @@ impl Mode {
     /// All modes.
     pub const ALL: [Self; 4] = [Self::Ses, Self::Ss, Self::SesSs, Self::Random];
 
-    /// Its name in attributes, flags and traces.
+    /// The mode's name in attributes, flags and traces.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Ses => "ses",

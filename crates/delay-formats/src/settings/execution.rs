@@ -20,10 +20,10 @@ pub enum Granularity {
 /// What ends an execution whose body has returned while other processes can still run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum End {
-    /// It goes on until nothing can happen any more.
+    /// The execution goes on until nothing can happen any more.
     #[default]
     Quiescent,
-    /// It ends with the body; the rest is dropped.
+    /// The execution ends with the body; the rest is dropped.
     Body,
 }
 
@@ -97,7 +97,7 @@ pub enum Fates {
 }
 
 impl Fates {
-    /// Its name in a trace.
+    /// The name of this value in a trace.
     pub fn name(self) -> &'static str {
         match self {
             Self::AtReceive => "at_receive",

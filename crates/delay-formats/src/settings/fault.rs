@@ -34,7 +34,7 @@ impl Kind {
         Self::PartialPartition,
     ];
 
-    /// Its name in attributes and traces.
+    /// The name of this kind of fault in attributes and traces.
     #[inline]
     pub const fn name(self) -> &'static str {
         match self {
@@ -165,10 +165,10 @@ impl BudgetId {
 /// What becomes of the messages to a node that is down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Mail {
-    /// They are lost, those that wait there when it crashes too.
+    /// The messages are lost, including those that wait at the node when it crashes.
     #[default]
     Lost,
-    /// They wait until it is up again.
+    /// The messages wait until the node is up again.
     Kept,
 }
 
@@ -183,7 +183,7 @@ pub enum Time {
 }
 
 impl Time {
-    /// Its name in attributes and traces.
+    /// The name of this value in attributes and traces.
     #[inline]
     pub const fn name(self) -> &'static str {
         match self {

@@ -1,4 +1,5 @@
-//! The words in which tests are configured, and which traces and reports repeat.
+//! The types of a test's settings, which traces and reports also use. Read `search.rs` first (how to search), then `execution.rs`
+//! (how one execution runs) and `fault.rs` (which faults may happen).
 
 mod algorithm;
 mod error;

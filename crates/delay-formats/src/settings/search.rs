@@ -22,7 +22,7 @@ impl Cache {
     /// All that can count as visited.
     pub const ALL: [Self; 3] = [Self::State, Self::StateExplorer, Self::Off];
 
-    /// Its name in attributes and flags.
+    /// The name of this value in attributes and flags.
     #[inline]
     pub const fn name(self) -> &'static str {
         match self {
@@ -85,7 +85,7 @@ pub enum Reduction {
     /// - `try_recv` on an endpoint whose messages may overtake each other;
     /// - `try_send` and `try_reserve` on a bounded channel, and a bounded send inside `select!` or `join!`.
     ///
-    /// It falls back to the ordinary search if futures must be ready in their first poll, as for `now_or_never`. If a
+    /// This search falls back to the ordinary search if futures must be ready in their first poll, as for `now_or_never`. If a
     /// send to a bounded channel may wait for ever, it can miss schedules, so it ends with an error instead of passing.
     Dpor,
 }
@@ -94,7 +94,7 @@ impl Reduction {
     /// All reductions.
     pub const ALL: [Self; 2] = [Self::None, Self::Dpor];
 
-    /// Its name in attributes and flags.
+    /// The reduction's name in attributes and flags.
     #[inline]
     pub const fn name(self) -> &'static str {
         match self {
@@ -128,7 +128,7 @@ pub enum Execution {
 pub enum Delta {
     /// By one, and from 8 delays on by a quarter of the bound. A state with many choices waits in the frontier for each stratum in which it
     /// makes some of them, and is gone to again each time: so most of a search without a bound would be ways.
-    /// Most bugs need fewer than 8 delays, so each bound up to 8 is still completed separately.
+    /// A bug usually needs fewer than 8 delays, so each bound up to 8 is still completed separately.
     #[default]
     Rising,
     /// By so many.
@@ -169,11 +169,12 @@ impl Delta {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct Plan {
-    /// It counts as large from the start, as tests of the engine want.
+    /// True if the search counts as large from the start, which tests of the engine need.
     pub is_large: bool,
-    /// It shares its budget with sampling. Asking for a mode turns that off.
+    /// True if the search shares its budget with sampling. Asking for a mode turns that off.
     pub samples: bool,
-    /// It makes independent steps at once, in one order. Asking for a reduction turns that off.
+    /// True if the search makes independent steps at once, in one order (movers: `delay-core/src/world/state/reduction.rs`).
+    /// Asking for a reduction turns that off.
     pub movers: bool,
     /// Random executions run beside the search, whatever its size and mode.
     pub probes: bool,
@@ -191,26 +192,27 @@ impl Plan {
 pub struct Limits {
     /// Longest time.
     pub time: Option<Duration>,
-    /// Most states in the cache, or visited where there is none.
+    /// The maximum number of states in the cache, or of visited states if there is no cache.
     pub states: Option<u64>,
-    /// Most bytes of the cache.
+    /// The maximum size of the cache, in bytes.
     pub cache: Option<u64>,
-    /// Most bytes that this one test adds to its process.
+    /// The maximum number of bytes that this one test adds to its process.
     pub memory: Option<u64>,
-    /// Most resident bytes of all test processes of the run together. It wins over `memory`.
+    /// The maximum number of resident bytes of all test processes of the run together. This limit overrides `memory`.
     pub run_memory: Option<u64>,
     /// How many test processes run side by side and share the run's memory; none for one.
     pub processes: Option<u32>,
 }
 
 impl Limits {
-    /// Most bytes of the cache.
+    /// The maximum size of the cache, in bytes.
     #[inline]
     pub fn cache_max(&self) -> u64 {
         self.cache.unwrap_or(crate::limits::CACHE_BYTES_DEFAULT)
     }
 
-    /// Most resident bytes of this process: its share of the run's. It may read files, so keep the answer.
+    /// The maximum number of resident bytes of this process: its share of the run's limit. The call may read files, so keep the
+    /// answer.
     pub fn process_memory(&self) -> u64 {
         let share = |bytes: u64| bytes / u64::from(self.processes.unwrap_or(1).max(1));
         match self.run_memory {
@@ -219,7 +221,7 @@ impl Limits {
         }
     }
 
-    /// Most bytes that the test adds to its process; `u64::MAX` if only the run has a limit.
+    /// The maximum number of bytes that the test adds to its process; `u64::MAX` if only the run has a limit.
     pub fn test_memory(&self) -> u64 {
         match self.run_memory {
             Some(_) => u64::MAX,
@@ -242,7 +244,7 @@ pub struct Settings {
     pub mode: Mode,
     /// The algorithm that takes the place of the mode's own.
     pub variant: Option<Algorithm>,
-    /// Most delays of an execution; none for no bound.
+    /// The maximum number of delays in an execution; `None` for no bound.
     pub max_delays: Option<u32>,
     /// By how much the delay bound rises from one stratum to the next.
     pub delta: Delta,

@@ -1,4 +1,5 @@
-//! Sets of splits. A split is a class of ops at a place in the code, so a program has few, however many tasks it spawns.
+//! Sets of splits (explained in `delay-core/src/world/assume/splits.rs`). A split is a class of ops at a place in the code, so a
+//! program has few, however many tasks it spawns.
 
 use crate::site::Site;
 use std::ops::RangeInclusive;
@@ -6,7 +7,7 @@ use std::ops::RangeInclusive;
 /// The splits of one execution, free of line numbers: of each class, at which of its occasions (from 1) it applied. Ascending.
 pub type Applied = Vec<(Class, RangeInclusive<u32>)>;
 
-/// Most splits that are told apart by their place. Past it a class is split everywhere.
+/// The maximum number of splits that are told apart by their place. With more, a class is split everywhere.
 const KEYS_MAX: usize = 62;
 
 /// What is split. Its place is where the task was spawned, unless said otherwise.
@@ -48,11 +49,11 @@ pub enum Class {
     Select,
     /// The start of each task that this one spawns is a step.
     Start,
-    /// Its own start is: an abort may come before it.
+    /// The task's own start is a step, so an abort may come before it.
     Begin,
     /// Once aborted, the task may go on with what is ready.
     Linger,
-    /// Its `JoinSet`s keep the order in which tasks end.
+    /// The task's `JoinSet`s keep the order in which tasks end.
     Join,
     /// The timer set at this place is ready at once if its deadline has passed.
     Due,
@@ -149,7 +150,7 @@ impl Class {
         (Self::Ready, "ready"),
     ];
 
-    /// Its name in traces.
+    /// The name of the class in traces.
     #[inline]
     pub const fn name(self) -> &'static str {
         Self::ALL[self as usize].1

@@ -1,6 +1,7 @@
-//! The files of stores: what a log and a cell look like on disk, and what of them an interrupted write leaves.
+//! The file formats behind `delay::storage`: how a log and a cell are laid out on disk, and how they are read after an
+//! interrupted write. Read this file first, then `watermark.rs`, which defines the watermark.
 //!
-//! A log is its magic, then records: length, checksum, payload. The checksum covers where the record stands, so that a record
+//! A log is its magic, then records: length, checksum, payload. The checksum covers the record's position, so that a record
 //! within the payload of another is never taken for one. A log is read up to the first record that is not whole. Below the
 //! watermark that is damage, and the log does not open. Above it, a crash tore the end, and the next append overwrites all of it:
 //! a disk writes unsynced pages in any order, so whole records may follow. Without a watermark, any whole record after a bad one
@@ -32,7 +33,7 @@ const HEAD: usize = 8;
 #[derive(Debug)]
 pub enum Trouble {
     Io(io::Error),
-    /// It does not begin as a file of ours does.
+    /// The file does not begin with our magic bytes.
     Foreign,
     /// Not whole from this byte on, although something whole follows.
     Damaged {
@@ -43,7 +44,7 @@ pub enum Trouble {
     DamagedEnd {
         at: usize,
     },
-    /// Its only value is not whole.
+    /// The cell's only value is not whole.
     DamagedCell,
 }
 

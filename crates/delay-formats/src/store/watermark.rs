@@ -1,4 +1,4 @@
-//! How many bytes of a log are known to be synced, in a file beside it: the number, then its checksum.
+//! The *watermark* of a log: how many of its bytes are known to be synced. A file beside the log holds the number and its checksum.
 //!
 //! The watermark separates damage from a torn end. A disk writes unsynced pages in any order, so a power loss can leave
 //! whole records after a bad one, just as corruption does. Using a second file leaves the log's own format unchanged.

@@ -18,17 +18,17 @@ pub struct TraceError {
 /// What is wrong with a text that should be a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TraceErrorKind {
-    /// It does not begin like a trace.
+    /// The text does not begin like a trace.
     Foreign {
         /// How it begins instead.
         found: String,
     },
-    /// It was written by a newer release.
+    /// The trace was written by a newer release.
     Newer {
         /// The version it states.
         version: u64,
     },
-    /// It is not UTF-8.
+    /// The text is not UTF-8.
     NotUtf8,
     /// A snapshot's header that has no end.
     OpenHeader,

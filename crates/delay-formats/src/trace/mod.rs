@@ -1,4 +1,5 @@
-//! The saved form of an execution: plain data, its text (`docs/trace-format.md`), and where it lies on disk.
+//! Traces: executions that are saved to files so that they can be replayed. Read [`Trace`] in this file first, then `text.rs` for
+//! the file format (`docs/trace-format.md`) and `pin.rs` for where the files are kept.
 //!
 //! Invariants:
 //! - A trace is stable against edits of the code around it: it holds no line number, address, time or thread, only the
@@ -46,7 +47,7 @@ pub struct Trace {
     pub end: End,
     /// Whether processes might be left waiting.
     pub waiting: Waiting,
-    /// Most steps of the execution.
+    /// The maximum number of steps of the execution.
     pub max_steps: u32,
     /// What could go wrong, and how often.
     pub faults: Faults,
@@ -79,7 +80,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Its delays, as a report counts them. For an unchanged test, the number of a deviation is a kind and no count.
+    /// The number of delays, as a report counts them. In an unchanged test, a deviation's number is a kind and not a count.
     pub fn delays_told(&self) -> u64 {
         if self.is_unchanged() { self.schedule.len() as u64 } else { self.delays }
     }
@@ -133,9 +134,9 @@ impl fmt::Display for TestName {
 /// What came of an execution.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// It violates something: [`Trace::violation`].
+    /// The execution fails with [`Trace::violation`].
     Fail,
-    /// It ends as it should.
+    /// The execution ends without a violation.
     Pass,
     /// The program no longer follows the schedule.
     Diverged {

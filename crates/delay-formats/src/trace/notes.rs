@@ -35,7 +35,7 @@ pub struct Notes {
 pub struct Passing {
     /// How the two executions differ.
     pub why: Report,
-    /// Its events.
+    /// The events of the passing execution.
     pub events: Vec<Event>,
 }
 
@@ -46,7 +46,7 @@ pub struct MonitorState {
     pub step: u64,
     /// The monitor's number.
     pub monitor: usize,
-    /// Its name and state.
+    /// The monitor's name and state.
     pub text: String,
 }
 

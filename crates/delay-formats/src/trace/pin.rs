@@ -80,15 +80,15 @@ pub struct PinError {
 /// What is wrong with a file of a trace.
 #[derive(Debug)]
 pub enum PinErrorKind {
-    /// It cannot be read.
+    /// The file cannot be read.
     Read(io::Error),
-    /// It cannot be written.
+    /// The file cannot be written.
     Write(io::Error),
-    /// It is larger than any trace.
+    /// The file is larger than any trace.
     TooLarge,
-    /// It holds no trace, or a damaged one.
+    /// The file holds no trace, or a damaged one.
     Trace(TraceError),
-    /// It is named after one test and holds a trace of another.
+    /// The file is named after one test and holds a trace of another.
     OtherTest {
         /// The test it is named after.
         named: String,

@@ -6,9 +6,9 @@ use crate::settings::Premises;
 /// The result of one search.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Conclusion {
-    /// It has stopped under assumptions that held.
+    /// The search has stopped under assumptions that held.
     Finished(Stop),
-    /// It has to begin anew with these premises. If they are the ones that it had, it lacks splits.
+    /// The search has to restart with these premises. If they are the premises that it had, the search lacks splits.
     Refuted(Premises),
     /// The program does what no search can follow.
     Unsupported(Unsupported),

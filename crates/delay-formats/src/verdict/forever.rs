@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 /// The two ways.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Forever {
-    /// It comes back to a state: a proof.
+    /// The execution returns to an earlier state, which is a proof.
     Loop(Lasso),
-    /// It comes to a state from which no walk gets on: strong evidence.
+    /// The execution reaches a state from which no walk makes progress, which is strong evidence.
     DeadEnd(DeadEnd),
 }
 

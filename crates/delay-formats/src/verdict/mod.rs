@@ -1,4 +1,5 @@
-//! What a run can conclude: data, not errors.
+//! The possible results of a search: the violation that it has found, or why it has stopped. They are plain data, not error
+//! types. Read [`Violation`] in this file first, then `stop.rs`.
 
 mod conclusion;
 mod forever;

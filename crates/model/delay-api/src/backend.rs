@@ -1,9 +1,9 @@
-//! The one place that chooses: controlled inside a controlled execution, tokio outside.
+//! Chooses the implementation behind each handle: the model's inside a controlled execution, and tokio's outside.
 //!
-//! The choice is made when a handle is created and stays with it. A controlled handle remembers its execution; using
-//! it in another one is the program's mistake and panics with what happened.
+//! The choice is made when a handle is created, and never changes. A controlled handle remembers its execution. Using the handle
+//! in another execution is a mistake of the program, and panics with an explanation.
 //!
-//! Without the feature `controlled` `plain/backend.rs` stands here: then all is tokio's.
+//! Without the feature `controlled`, `plain/backend.rs` replaces this file and everything runs on tokio.
 
 pub(crate) use delay_core::live::{
     context::is_controlled,

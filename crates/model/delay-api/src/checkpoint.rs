@@ -1,4 +1,4 @@
-//! `checkpoint`: a task's promise that its future depends only on what it names.
+//! `checkpoint`: a task declares all the state that its further behaviour depends on, so that the search can merge equal states.
 
 use super::backend;
 use std::hash::{Hash, Hasher};

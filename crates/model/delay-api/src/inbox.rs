@@ -1,6 +1,7 @@
-//! P's machine discipline: a queue of messages from which a state takes what it handles and defers the rest.
+//! Selective receive, as in the P language: a queue from which a state machine takes the messages that its current state handles,
+//! and defers the rest.
 //!
-//! The macro `delay::receive!` writes the loop; here is what it stands on.
+//! The macro `delay::receive!` writes the receiving loop, using the types of this module.
 //!
 //! Invariant: deferred messages keep the order in which they arrived. The deferred queue is a function of what the
 //! task has received, so that state caching needs nothing more, unless the task calls `checkpoint`: then the inbox is part
@@ -55,7 +56,7 @@ impl<M> Source for Endpoint<M> {
 
 /// A receiver and the messages that were taken from it and deferred, oldest first.
 ///
-/// It hashes as its deferred messages: `checkpoint(&(&state, &inbox))`.
+/// An inbox hashes as its deferred messages: `checkpoint(&(&state, &inbox))`.
 ///
 /// ```
 /// use delay_api::{inbox::Inbox, sync::mpsc};

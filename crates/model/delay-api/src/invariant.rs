@@ -1,4 +1,4 @@
-//! Invariants over the states of several processes: what must hold between any two steps.
+//! Invariants: conditions on the states of several tasks that must hold between any two steps.
 
 pub use delay_core::live::observed::Observed;
 use delay_core::{
@@ -16,8 +16,8 @@ use std::{any::type_name, borrow::Cow, fmt, hash::Hash};
 
 /// Registers an invariant for this execution. Call it in the test body, before anything is observed.
 ///
-/// It is checked after every step in which something was [observed](observe), not in the middle of one: two values
-/// observed in one step change together. A returned error, or a panic, is the violation. It must be a function of what was
+/// The invariant is checked after every step in which something was [observed](observe), not in the middle of one: two values
+/// observed in one step change together. A returned error, or a panic, is the violation. `holds` must be a function of what was
 /// observed.
 ///
 /// Outside a controlled execution it does nothing.

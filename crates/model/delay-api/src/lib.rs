@@ -1,12 +1,13 @@
-//! What protocol code calls: tokio's tree, names and signatures, and what tokio has no word for. Internal: depend on `delay-test` instead.
+//! The API that protocol code calls: tasks, channels, locks and timers with tokio's paths and signatures, plus what tokio lacks,
+//! such as networks, nodes and monitors. Internal: depend on `delay-test` instead.
 //!
-//! Twin of `delay-core`'s `world/`: here are the handles and the user's values, there is what they mean. Inside a controlled
-//! execution a handle's ops are the World's; outside one the same types run on tokio. That choice is made in
-//! `backend.rs` only.
+//! This crate holds the handles and the user's values, while `delay-core/src/world/` defines what each operation does. Inside a
+//! *controlled execution*, which is one run of a test under the search, a handle's operations go to the World. Outside one, the
+//! same types run on tokio. Read `backend.rs` first, which has that choice, then `sync/oneshot.rs` as a typical type.
 //!
-//! Without the feature `controlled` nothing is left to choose: what stands in `plain/` takes the place of what is controlled, and the
-//! types of `sync`, `task` and `time`, and of `tokio_util` and `tokio_stream`, are tokio's own. Where a whole module is exchanged, it is here; of a module of which one side is
-//! shared, the other side is its file `controlled.rs`, exchanged at the module's top.
+//! Without the feature `controlled` there is no choice: the files in `plain/` replace the controlled code, and the types of
+//! `sync`, `task`, `time`, `tokio_util` and `tokio_stream` are tokio's own. This file replaces whole modules. A module that both
+//! builds share in part keeps its controlled half in `controlled.rs`, and replaces that file at its own top.
 //!
 //! No feature removes the engine, because cargo unifies features across a build. Such a feature would break
 //! `--all-features`, and the tests of every crate that is built together with a deployed one. With a feature that adds
@@ -52,7 +53,7 @@ pub mod tokio_stream;
 pub mod tokio_util;
 
 use delay_formats::bug;
-// They need no control: they only poll what is in them.
+// `join!`, `try_join!`, `pin!` and `task_local!` need no control: at most they poll the futures that they are given.
 #[cfg(feature = "controlled")]
 pub use select::select;
 #[cfg(not(feature = "controlled"))]

@@ -1,5 +1,5 @@
-//! Linearizability: whether clients that call one object at the same time saw what it would have done, had every call taken
-//! effect at one moment between its invocation and its return.
+//! Checks linearizability: concurrent calls on one object must return what they would if each call had taken effect at a single
+//! moment between its invocation and its return.
 //!
 //! Protocol code announces [`invoke`] and [`ret`]; the test body registers [`Linearizable`] with a [`Sequential`]
 //! specification.
@@ -13,8 +13,8 @@ use std::fmt;
 
 /// An invocation or a return, as announced. See [`invoke`] and [`ret`].
 ///
-/// It can be recorded in production if what is asked for and what is returned can: a history of real clients is then checked by
-/// [`Linearizable`] as one in a test is.
+/// The event can be recorded in production if the operation and its result can. [`Linearizable`] then checks a history of real
+/// clients as it checks one in a test.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(
     rename_all = "kebab-case",

@@ -1,9 +1,9 @@
-//! A value that only the execution it was made in gets at. The execution is the key, so no lock is needed: handles can be sent to other threads,
-//! and shared with them, but who has no execution at hand gets nothing.
+//! A cell whose value only the engine that created it can access. The engine's `Context` is the key, so no lock is needed:
+//! handles can be sent to other threads and shared with them, but code without that context cannot reach the value.
 //!
 //! Handles must be `Send` and `Sync`, but one thread runs an execution, and a lock would be most of the cost of a send.
 //!
-//! Invariant: a borrow ends before user code runs, as one of the context does.
+//! Invariant: a borrow of the value ends before user code runs, as a borrow of the context does.
 
 use delay_core::live::context::Context;
 use qcell::{QCell, QCellOwner, QCellOwnerID};
@@ -16,7 +16,7 @@ use sync_wrapper::SyncWrapper;
 /// See the module.
 pub(crate) struct Owned<T> {
     owner: QCellOwnerID,
-    /// It is only ever reached by `&mut`, so it can be shared whether or not its type can.
+    /// The value is only ever reached through `&mut`, so it can be shared whether or not its type is `Sync`.
     value: QCell<SyncWrapper<T>>,
 }
 

@@ -1,4 +1,4 @@
-//! What the engine may know of a channel's values.
+//! `Payload`: tells the engine whether and how it can print, hash and clone the values of a channel.
 
 use delay_core::{
     live::{

@@ -1,7 +1,8 @@
-//! Futures of which the first that is ready ends the wait: `select!`, `timeout`, `join_next`.
+//! Polls several futures until the first is ready, for `select!`, `timeout` and `join_next`.
 //!
-//! While each branch only waits, lazy futures are exact: any that is ready wins, unless one that is polled before it was ready too
-//! (`world/door/apply.rs`). A branch that does more has the futures made eager, and the search choose where a `select!` begins.
+//! `delay-core/src/world/state/lazy.rs` defines lazy and eager futures. While each branch only waits, lazy futures are exact: any
+//! ready branch wins, unless a branch that is polled before it was ready too (`delay-core/src/world/door/apply.rs`). If a branch
+//! does more than wait, the futures become eager, and the search chooses the branch with which a `select!` begins.
 
 use crate::owned::Owned;
 use delay_core::{
@@ -31,7 +32,7 @@ pub(crate) enum Order {
     Biased,
     /// The same, and all but the first only wait.
     Timeout,
-    /// It makes no difference which wins.
+    /// The order does not matter: the result is the same whichever branch wins.
     Alike,
     /// In one that this split explores.
     Open(Key),
@@ -156,7 +157,7 @@ impl Round {
         self.has_acted |= !was_granted && (is_ready || ops != before.ops);
         self.has_advanced |= was_granted && !is_ready;
         let mut findings = Findings::default();
-        // Most branches of an unbiased `select!` only wait, or are granted.
+        // A branch of an unbiased `select!` usually only waits, or is granted.
         let is_plain = !(is_biased || self.has_acted || self.has_advanced) && self.left.max(left) != Left::Untried;
         if is_plain {
             self.had_code |= self.has_code && has_points && matches!(self.order, Order::Open(_));

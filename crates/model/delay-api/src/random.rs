@@ -1,4 +1,4 @@
-//! Random numbers that do not branch: inside a controlled execution they are a function of the test's seed.
+//! Repeatable random numbers. Inside a controlled execution they depend on the test's seed, and the search tries no other values.
 
 use super::backend;
 use rand::TryRng;

@@ -1,4 +1,5 @@
-//! `select!`: tokio's, but the search says with which branch it begins (`race.rs`). tokio draws that, so that no execution could be repeated.
+//! tokio's `select!`, except that the search chooses which branch is polled first (`race.rs`). tokio chooses that branch at
+//! random, so no execution could be repeated.
 
 // Exported macros live at the root of their crate.
 pub use crate::delay_select as select;

@@ -1,4 +1,4 @@
-//! `sometimes!`, and what its expansion calls.
+//! `sometimes!`, which checks that a condition is true in at least one execution of a test, and the items that its expansion calls.
 //!
 //! The build decides where an evaluation goes: to the model with the feature `controlled`, to the simulator under
 //! `cargo delay test --unchanged`, and otherwise nowhere.

@@ -1,8 +1,8 @@
-//! Tries boundary values of the inputs before the solver is asked. They satisfy many conditions, and need no circuit.
+//! Tries boundary values of the inputs before the solver is asked. Such values satisfy many conditions, and need no circuit.
 
 use crate::{Term, values::Values};
 
-/// Most combinations of values for one query.
+/// The maximum number of combinations of values that are tried for one query.
 const TRIES_MAX: usize = 25;
 
 /// Values of `inputs` that satisfy all conditions, if one of the first combinations of their boundary values does.

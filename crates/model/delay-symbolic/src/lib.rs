@@ -1,7 +1,8 @@
-//! Expressions over the inputs of a test, and what a solver can say about them. It knows nothing of tasks or searches.
+//! Symbolic expressions over the integer inputs of a test, and the solvers that find inputs for which a condition holds. This
+//! crate knows nothing of tasks or searches.
 //!
-//! Reading order: `op.rs` (what operations mean), `term.rs` (expressions), `path.rs` (a path condition), `query.rs` (the cache, and values
-//! nearest to zero), `solver/mod.rs`.
+//! Reading order: `op.rs` (what operations mean), `term.rs` (expressions), `path.rs` (a path condition), `query.rs` (the cache,
+//! and values nearest to zero), `solver/mod.rs`.
 
 mod concrete;
 mod op;

@@ -1,4 +1,4 @@
-//! Questions to the solver. Each execution repeats those of its prefix, so the answers are kept.
+//! Asks the solver for values that satisfy conditions. Each execution repeats the queries of its prefix, so the answers are cached.
 
 use crate::{
     Feasible, Op, Sort, Term, concrete,

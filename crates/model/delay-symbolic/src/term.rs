@@ -1,6 +1,6 @@
-//! Expressions. Each is built once for each thread and never freed, so that a symbolic integer can be `Copy`.
+//! Symbolic expressions, called *terms*. Each is built once per thread and never freed, so that a symbolic integer can be `Copy`.
 //!
-//! Invariant: terms are equal if their structure is, which a 128-bit print stands for. A term without inputs is a constant.
+//! Invariant: terms are equal if their structure is, which a 128-bit hash stands for. A term without inputs is a constant.
 
 use crate::{Op, Sort};
 use fxhash::FxHashMap;
@@ -27,7 +27,7 @@ struct Node {
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
     Constant(u128),
-    /// Its name, and the names of its values if it stands for a variant.
+    /// The input's name, and the names of its values if it stands for a variant.
     Input(String, &'static [&'static str]),
     Not(Term),
     Cast(Term),
@@ -122,12 +122,12 @@ impl Term {
         self.binary(Op::Eq, Self::constant(self.sort(), value))
     }
 
-    /// Its value, if it has no inputs.
+    /// The value of the term, if the term has no inputs.
     pub fn as_constant(self) -> Option<u128> {
         if let Kind::Constant(value) = self.0.kind { Some(value) } else { None }
     }
 
-    /// Its type.
+    /// The type of the term.
     pub fn sort(self) -> Sort {
         self.0.sort
     }

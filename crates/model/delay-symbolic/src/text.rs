@@ -1,4 +1,4 @@
-//! Terms and values as people read them.
+//! Formats terms and their values for people.
 
 use crate::{Op, Sort, Term, term::Kind};
 use std::fmt;

@@ -1,4 +1,4 @@
-//! What terms come to for given inputs.
+//! Evaluates terms for given values of the inputs.
 
 use crate::{Term, term::Kind};
 use fxhash::FxHashMap;

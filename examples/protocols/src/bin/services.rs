@@ -1,6 +1,6 @@
 //! A node of a cluster of replicated services: `services node --cluster FILE --services FILE --node NAME --data DIRECTORY`.
 //!
-//! It takes on the roles that the two files give to the names it hosts, says `NAME is ready` when it accepts connections, and runs until it
+//! The node takes the roles that the two files give its names, says `NAME is ready` when it accepts connections, and runs until it
 //! gets ctrl-c or SIGTERM. What must outlast that, or a `kill -9`, is in the directory: start it again in the same way, and it goes on.
 //! The protocols are those that the tests explore: `delay_examples::services`.
 //!

@@ -28,7 +28,7 @@ const COMPACTION: Sequence = 200;
 /// An update on its way down the chain.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Update {
-    /// Its place among the updates.
+    /// The position of this update among all updates.
     pub sequence: Sequence,
     /// Who wants it.
     pub client: Address,

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 /// What a client sees.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Service {
-    /// It makes this request.
+    /// The client makes this request.
     Asked(u32),
-    /// It has the answer to this request.
+    /// The client has the answer to this request.
     Answered(u32),
 }
 

@@ -121,7 +121,7 @@ pub struct Proposer {
 struct Attempt {
     ballot: Ballot,
     rounds: u32,
-    /// Its own value.
+    /// The proposer's own value.
     value: Value,
     /// What it has heard of being accepted, and has to stick to.
     bound: Option<(Ballot, Value)>,

@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub enum Seen {
     /// A client submits this command.
     Asked(Command),
-    /// It is told at which index that is committed, or is refused.
+    /// The client is told at which index the command is committed, or is refused.
     Told(Command, Option<Index>),
 }
 

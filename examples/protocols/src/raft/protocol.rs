@@ -211,7 +211,7 @@ impl Raft {
         effects.progress.push(self.shown());
         self.meet_members();
         self.replicate_to_all(effects);
-        // It may be a majority by itself.
+        // The leader may be a majority by itself.
         self.commit(effects);
     }
 

@@ -16,21 +16,21 @@ pub enum Progress {
         server: Address,
         /// In which term.
         term: Term,
-        /// Its log.
+        /// The leader's log.
         log: Vec<Entry>,
     },
     /// A follower's log has changed.
     Follows {
         /// Which server.
         server: Address,
-        /// Its log.
+        /// The follower's log.
         log: Vec<Entry>,
     },
     /// A server knows that an entry is committed, and applies it. After a crash it does so again.
     Applied {
         /// Which server.
         server: Address,
-        /// Its term: the entry was committed in this one or before.
+        /// The server's term: the entry was committed in this term or an earlier one.
         term: Term,
         /// Where the entry is.
         index: Index,

@@ -35,12 +35,12 @@ impl Channel for Abstraction {
                 Ok(())
             }
             1 => Err(self.give_up()),
-            // It has arrived, and nobody knows.
+            // The value has arrived, but the sender does not know that.
             2 => {
                 deliver(&self.host, value);
                 Err(self.give_up())
             }
-            // It arrives when nobody expects it any more.
+            // The value arrives when nobody expects it any more.
             _ => {
                 let host = self.host.clone();
                 task::spawn_named("the last packet", async move { deliver(&host, value) });

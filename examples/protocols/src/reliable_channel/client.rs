@@ -1,6 +1,6 @@
 //! A client of reliable channels: payments that are booked far away.
 //!
-//! It knows [`Channel`] and nothing else, so it can be tested over the abstraction and run over the implementation.
+//! The client knows [`Channel`] and nothing else, so it can be tested over the abstraction and run over the implementation.
 
 use super::{Channel, Value};
 use delay::{announce, monitor::Monitor, sync::mpsc};

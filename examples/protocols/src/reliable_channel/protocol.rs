@@ -97,7 +97,7 @@ pub async fn receive(mut endpoint: Endpoint<Packet>, host: mpsc::UnboundedSender
             expected = number + 1;
         }
         if number < expected {
-            // It may be the acknowledgement that was lost. A sender that is gone needs none.
+            // The earlier acknowledgement may have been lost. A sender that is gone needs none.
             let _ = endpoint.send(packet.from, Packet::Ack(number)).await;
         }
     }

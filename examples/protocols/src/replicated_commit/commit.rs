@@ -34,7 +34,7 @@ impl Machine for Participant {
     type Op = Op;
     type Ret = Vote;
 
-    /// Its vote; to a decision, as good as none.
+    /// Returns the participant's vote. The answer to a decision is always `Yes`, and means nothing.
     fn apply(&mut self, op: Op) -> Vote {
         let participant = self.address;
         match op {

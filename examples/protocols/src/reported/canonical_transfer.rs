@@ -88,7 +88,7 @@ impl Member {
         announce(Transfer::Begun);
         let [successor, _] = self.links.peers;
         self.links.send(successor, Message::TimeoutNow).await;
-        // It leads until it hears of a later term, so its heartbeats go on. One round stands for them all.
+        // This server leads until it hears of a later term, so its heartbeats go on. One round stands for them all.
         self.links.broadcast(Message::Heartbeat(self.term)).await;
     }
 

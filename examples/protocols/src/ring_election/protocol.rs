@@ -108,7 +108,7 @@ impl Node {
     fn learn(&mut self, leader: Number) {
         self.state.leader = Some(leader);
         if let Some(application) = self.application.take() {
-            // It may have stopped waiting.
+            // The application may have stopped waiting.
             let _ = application.send(leader);
         }
     }

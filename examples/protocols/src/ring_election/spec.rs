@@ -7,12 +7,12 @@ use delay::monitor::Monitor;
 pub enum Progress {
     /// The node takes itself to be the leader.
     Leads {
-        /// Its number.
+        /// The node's number.
         node: u32,
     },
     /// The node takes another one to be the leader.
     Follows {
-        /// Its number.
+        /// The node's number.
         node: u32,
         /// The other's.
         leader: u32,

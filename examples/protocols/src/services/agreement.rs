@@ -16,7 +16,7 @@ pub struct Applied {
 }
 
 /// Safety: what one replica carries out in some place, no other ever carries out something else in; and each goes from place to place.
-/// It may begin again: it does when it starts again.
+/// A replica may go back to an earlier place, as it does after a restart.
 #[derive(Clone, Hash, Debug, Default)]
 pub struct Agreement {
     applied: BTreeMap<u64, Vec<Ticket>>,

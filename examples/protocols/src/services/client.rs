@@ -34,7 +34,7 @@ pub enum CallError {
         /// How often the client has asked.
         attempts: u32,
     },
-    /// It was never asked for: it has more bytes than an op may have.
+    /// The op was never sent, because it has more bytes than an op may have.
     TooLarge {
         /// How many it has.
         bytes: usize,

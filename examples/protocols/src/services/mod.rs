@@ -36,10 +36,10 @@ use replica::Status;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Most bytes of an op, as its machine counts them: what takes part in it must fit a frame between nodes.
+/// The maximum size of an op in bytes, as its machine counts them: a message that holds the op must fit a frame between nodes.
 pub const OP_BYTES_MAX: usize = 1 << 16;
 
-/// Most bytes of the ops that are sent together. With what goes around it, and one op more, less than a frame.
+/// The maximum size of a batch of ops, in bytes. A batch, its envelope and one more op together are smaller than a frame.
 pub const BATCH_BYTES_MAX: usize = 1 << 17;
 
 /// Which request of which client.

@@ -19,7 +19,7 @@ use std::hash::Hash;
 /// A replica's place in the list that all have. Never another replica's, as long as anything is stored.
 pub type Id = u16;
 
-/// Most ops that are sent, or stored, together.
+/// The maximum number of ops that are sent, or stored, together.
 pub const BATCH_OPS_MAX: usize = 1 << 10;
 
 /// Who is who in a group: the same lists everywhere.

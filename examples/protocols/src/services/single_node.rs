@@ -1,7 +1,7 @@
 //! The abstraction of all that replicates: one node that never crashes and carries out requests in the order in which it happens to hear of
 //! them.
 //!
-//! It stands where clients have their dispatcher. Source: listing 9 of the P report.
+//! For clients, this node takes the place of the dispatcher. Source: listing 9 of the P report.
 
 use super::{
     MessageOf,

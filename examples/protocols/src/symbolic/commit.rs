@@ -37,7 +37,7 @@ pub async fn coordinator(mut endpoint: Endpoint<Message>, participants: &[Addres
         commits &= matches!(endpoint.recv().await.message, Message::Vote(true, at) if at <= deadline);
     }
     for participant in participants {
-        // It may have aborted and left.
+        // The participant may have aborted and left.
         let _ = endpoint.send(*participant, Message::Decision(commits)).await;
     }
     commits

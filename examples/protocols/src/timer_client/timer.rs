@@ -23,7 +23,7 @@ pub async fn serve(mut endpoint: Endpoint<Message>, after: Duration) {
                     Message::Timeout
                 }
             }
-            // It is at rest.
+            // The timer is not running.
             Message::Cancel => Message::CancelFailed,
             _ => continue,
         };

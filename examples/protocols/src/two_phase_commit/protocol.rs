@@ -25,18 +25,18 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// What a participant says to a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Vote {
-    /// It can carry it out, and promises to do so if asked.
+    /// The participant can carry out the transaction, and promises to do so if asked.
     Yes,
-    /// It cannot.
+    /// The participant cannot carry out the transaction.
     No,
 }
 
 /// What becomes of a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Decision {
-    /// It is carried out everywhere.
+    /// The transaction is carried out everywhere.
     Commit,
-    /// It is carried out nowhere.
+    /// The transaction is carried out nowhere.
     Abort,
 }
 
@@ -162,7 +162,7 @@ impl<R: Resource> Participant<R> {
         }
     }
 
-    /// Its vote on a transaction; the same whenever it is asked.
+    /// The participant's vote on a transaction. Asking again gives the same vote.
     async fn vote(&mut self, transaction: Transaction) -> Vote {
         if let Some(vote) = self.log.votes.get(&transaction) {
             return *vote;

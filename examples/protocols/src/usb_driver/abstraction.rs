@@ -9,7 +9,7 @@ use delay::{
 
 /// A board that knows no time: a transfer may end at any moment, unless an abort or the pulling of the cable comes first.
 ///
-/// It reports its switches with or without power, as a board that can wake its host does.
+/// The board reports its switches with or without power, as a board that can wake its host does.
 ///
 /// # Panics
 /// If a transfer begins before the last has ended, or on a message that is not for a device.

@@ -27,9 +27,9 @@ pub enum Transfer {
 /// How a transfer or a request has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Status {
-    /// It was carried out.
+    /// The transfer or request was carried out.
     Done,
-    /// It was called off in time.
+    /// The transfer or request was called off in time.
     Cancelled,
     /// The device is not there any more.
     NoDevice,

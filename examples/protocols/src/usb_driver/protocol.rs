@@ -245,7 +245,7 @@ impl Fx2 {
 
     async fn show(&mut self, lights: Lights) {
         self.send(self.peers.device, Message::Begin(Transfer::Show(lights))).await;
-        // It fails only without a device, and the system will say so.
+        // The transfer fails only without a device, and the system will say so.
         self.end_of_transfer().await;
     }
 

@@ -119,7 +119,7 @@ async fn a_chain_counts_on_whichever_replica_is_killed() {
     counts_on(CHAIN, &names, &["r1", "r2", "r3", "master"]).await;
 }
 
-/// It is suspected, and is not dead: it comes back in the middle of what it did.
+/// The head is suspected but not dead: it resumes in the middle of its work.
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
 async fn a_head_that_was_held_up_does_no_harm() {

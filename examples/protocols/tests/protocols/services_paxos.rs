@@ -35,7 +35,7 @@ async fn a_message_that_is_lost_does_no_harm() {
 #[delay_test(config = WHOLE, explorer = "rtc", mode = "ses", granularity = "macro", time = "ordered", faults(drop = 1))]
 async fn a_client_is_answered_although_a_message_is_lost() {
     let net = start(Links::Cut, [6, 0, 0], Bug::None);
-    // It asks again while the replica still has ticks before it.
+    // The client asks again while the replica still has ticks before it.
     let patience = Patience { pause: Duration::from_millis(70), attempts: 20 };
     let mut client = Client::<HashTable>::new(net.endpoint("ada"), 0, net.address("r0"), 1, patience);
     assert_eq!(client.call(put("a")).await, Ok(Ret::Done));

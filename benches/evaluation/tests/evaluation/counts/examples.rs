@@ -55,7 +55,7 @@ macro_rules! driver {
     }};
 }
 
-/// The rows of the evaluation. Most of its seeded bugs lie deeper than these searches go: the drivers below have them at smaller sizes.
+/// The rows of the evaluation. Its seeded bugs usually lie deeper than these searches go: the drivers below have smaller versions.
 fn evaluated() -> Vec<Vec<Case>> {
     let of_row = |row: bugs::Row| {
         let checker = row.environment.max_states(SMALL).expect(Expect::Fail);

@@ -28,7 +28,7 @@ const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/evaluation/counts
 /// A `Checker` always has a time budget. No search comes near any part of this one.
 const NEVER: Duration = Duration::from_hours(24 * 365);
 
-/// Most states of most searches.
+/// The usual limit on the number of states in one search.
 const SMALL: u64 = 1_000;
 
 /// Past 4,096 states the default search also takes samples and makes movers.

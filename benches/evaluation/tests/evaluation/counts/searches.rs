@@ -49,7 +49,7 @@ fn steered(faults: Faults) -> Vec<(String, Checker)> {
         ("ses+ss", base.mode(Mode::SesSs).max_states(30).max_delays(4).samples(10)),
         ("portfolio", base.algorithm(Algorithm::Portfolio).max_states(100)),
     ];
-    // It refuses faults.
+    // Partial-order reduction refuses faults.
     let dpor = (faults == Faults::NONE).then_some(("dpor", base.reduction(Reduction::Dpor)));
     let others = others.into_iter().chain(dpor).map(|(search, checker)| (search.to_owned(), checker));
     ses.into_iter().chain(others).collect()

@@ -1,7 +1,9 @@
-//! Explicit choices: what the environment may decide either way.
+//! Explicit choices, with which a test models something that could go either way, such as whether a request fails.
 //!
 //! Inside a controlled execution every outcome is explored, and each is a state of its own. Outside one, a choice is
 //! made at random, each outcome equally likely.
+
+// Read this file first. `controlled.rs` turns a choice into an op of the World.
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/choose.rs")]
 mod controlled;

@@ -47,7 +47,7 @@ pub(crate) type Tell = fn(&mut dyn Listener, &dyn Any) -> Result<(), String>;
 pub(crate) struct Ears(Vec<(TypeId, Tell)>);
 
 impl Ears {
-    /// Its own type.
+    /// Listens only to the monitor's own event type.
     pub(crate) fn of<M: Monitor>() -> Self {
         Self(vec![(TypeId::of::<M::Event>(), |listener, event| listener.on(event))])
     }

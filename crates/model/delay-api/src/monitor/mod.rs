@@ -1,4 +1,4 @@
-//! Monitors: specifications as state machines fed by announced events.
+//! Monitors: state machines that check the events that tasks announce, and so specify what a program must and must not do.
 //!
 //! In a test [`register`] hands monitors to the execution. In production they hear nothing unless a [`Watch`] is installed, and what is
 //! announced can be recorded (`record/`). As long as nobody listens an announcement is one relaxed load.
@@ -7,6 +7,8 @@
 //! never cleared, so a test process pays for a thread-local lookup and a deployed process does not.
 //!
 //! Source: the spec machines of P, "Compositional programming and testing of dynamic distributed systems" (OOPSLA 2018).
+
+// Read this file first, then `controlled.rs` for monitors in a test and `installed.rs` for monitors in production.
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/monitor.rs")]
 mod controlled;
@@ -79,8 +81,9 @@ pub(crate) fn collect<R>(specification: impl FnOnce() -> R) -> Monitors {
 
 /// A monitor: a state machine over announced events that says what must not happen, and what has to.
 ///
-/// Its whole state must take part in `Hash`: it is part of the program state, and what it leaves out makes a state
-/// cache unsound. Only fields that nothing but [`explanation`](Self::explanation) reads may be left out. A returned error, or a panic, is the violation.
+/// The monitor's whole state must take part in `Hash`: it is part of the program state, and anything left out makes a state cache
+/// unsound. Only fields that nothing but [`explanation`](Self::explanation) reads may be left out. A returned error, or a panic,
+/// is the violation.
 ///
 /// Under `cargo delay test` and nextest, the schedule in a report shows what [`on`](Self::on) prints, below the announcement.
 ///
@@ -118,7 +121,7 @@ pub(crate) fn collect<R>(specification: impl FnOnce() -> R) -> Monitors {
 /// # }
 /// ```
 ///
-/// It is `Send` because in production events are announced by several threads.
+/// A monitor is `Send` because in production events are announced by several threads.
 pub trait Monitor: Hash + Send + 'static {
     /// The events it listens to. Traces show them by their `Debug`.
     type Event: fmt::Debug + 'static;
@@ -132,13 +135,13 @@ pub trait Monitor: Hash + Send + 'static {
     /// Whether something good is owed and has not happened yet (P's hot states). An execution that ends hot is a
     /// violation, and so is one that can stay hot for ever although it is fair.
     ///
-    /// It must be a function of what takes part in `Hash`.
+    /// The result must be a function of what takes part in `Hash`.
     fn is_hot(&self) -> bool {
         false
     }
 
-    /// Its state as `cargo delay show` displays it, such as `Some(format!("{self:?}"))`. By default the diagram lists the values
-    /// that the monitor hashes.
+    /// The monitor's state as `cargo delay show` displays it, such as `Some(format!("{self:?}"))`. By default the diagram lists
+    /// the values that the monitor hashes.
     fn state_text(&self) -> Option<String> {
         None
     }
@@ -153,8 +156,8 @@ pub trait Monitor: Hash + Send + 'static {
 
     /// Further lines for the report, after [`on`](Self::on) has returned an error.
     ///
-    /// It is called for the reported execution only, so it may take long. Traces do not hold the text, so it may use fields
-    /// that take no part in `Hash`, such as a log of events.
+    /// This method is called for the reported execution only, so it may take long. Traces do not hold the text, so the method may
+    /// use fields that take no part in `Hash`, such as a log of events.
     fn explanation(&self) -> Option<String> {
         None
     }

@@ -12,9 +12,10 @@ impl<M> Endpoint<M> {
     /// Completes once the connection to `peer` has broken: its node crashed, or a partition came between the two.
     /// A partial partition breaks the connection even if it cuts only one direction.
     ///
-    /// It watches from this call, not from its first poll, and also completes if the peer is back by then. So call it before
-    /// sending a request. A connection that is broken already counts; one that was never made does not. Messages that the peer
-    /// sent before may still arrive. A message that is lost by `faults(drop = ..)`, or a dropped endpoint, breaks nothing.
+    /// The future watches from this call, not from its first poll, and also completes if the peer is back by then. So call this
+    /// method before sending a request. A connection that is broken already counts; one that was never made does not. Messages
+    /// that the peer sent before may still arrive. A message that is lost by `faults(drop = ..)`, or a dropped endpoint, breaks
+    /// nothing.
     ///
     /// # Panics
     /// If the address belongs to another network.

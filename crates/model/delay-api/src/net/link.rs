@@ -150,7 +150,7 @@ impl<M> Link<M> {
     /// ```
     ///
     /// The condition is first polled once the message is held, so `async { sleep(time).await }` holds the message for that time.
-    /// It runs in a task named `script`, which [`Builder::build`] spawns and which is scheduled like any other. Wait for
+    /// The condition runs in a task named `script`, which [`Builder::build`] spawns and which is scheduled like any other. Wait for
     /// something that stays true, and build the network outside any node.
     ///
     /// Later messages overtake the held one, and no crash or partition loses it meanwhile. At its release it is sent anew

@@ -7,6 +7,8 @@
 //! Invariant: a name has one mailbox for as long as its network lives. It is made when the name is first asked for, so
 //! a message sent before the endpoint is bound waits there.
 
+// Read this file first, then `controlled.rs` for a network in a test and `outlet.rs` for a network on tokio.
+
 mod address;
 #[cfg(feature = "tcp")]
 pub mod cluster;
@@ -67,7 +69,7 @@ pub enum Unsent {
         /// How large it may be.
         bytes_max: usize,
     },
-    /// Its serde implementation refused to make bytes of it.
+    /// The message's `Serialize` implementation returned an error.
     Unencodable,
 }
 
@@ -216,8 +218,8 @@ fn unknown(address: Address) -> ! {
 
 /// One end of a network. Dropping it makes every later send to it fail.
 ///
-/// It belongs to the node it was bound on, or to what runs outside any: nobody else can receive from it, and it goes on being
-/// bound when it is dropped elsewhere. A crash of its node ends it; the name can be bound again.
+/// An endpoint belongs to the node that it was bound on, or to the tasks outside any node. Nobody else can receive from it, and
+/// it stays bound when it is dropped elsewhere. A crash of its node ends the endpoint; the name can be bound again.
 pub struct Endpoint<M> {
     network: Network<M>,
     address: Address,
@@ -246,7 +248,7 @@ impl<M> Drop for Endpoint<M> {
 }
 
 impl<M> Endpoint<M> {
-    /// Its own address.
+    /// The address of this endpoint.
     pub fn address(&self) -> Address {
         self.address
     }

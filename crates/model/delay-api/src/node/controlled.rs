@@ -140,7 +140,7 @@ impl Controlled {
 pub(super) struct Changing {
     leaf: Leaf,
     op: NodeOp,
-    /// It can crash, and its links can change, as long as this may be awaited.
+    /// Keeps the node able to crash, and its links able to change, as long as this future may be awaited.
     node: Controlled,
 }
 
@@ -148,7 +148,7 @@ impl Changing {
     pub(super) fn poll(&mut self, cx: &task::Context<'_>) -> Poll<()> {
         let (root, op, site) = (self.node.root, self.op, self.leaf.site());
         let record = |context: &mut Context, _| {
-            // It is recorded as a fault, like the script of a `Link`, so that no report folds it away.
+            // A change of a link is recorded as a fault, like the script of a `Link`, so that no report folds it away.
             if let (NodeOp::Link(op), Some(_)) = (op, &context.recorder) {
                 let action = context.labels.link_change(&context.world, root, op);
                 context.record_as(Process::FAULTS, site, action);

@@ -1,4 +1,4 @@
-//! Nodes: fault domains. What runs on a node crashes with it, and what it has not stored is gone.
+//! Nodes: groups of tasks that crash and restart together, like one machine. A crash loses whatever the node has not stored.
 //!
 //! A node is started with a closure that makes its first task. Tasks that are spawned on a node belong to it. When it crashes
 //! all of them are dropped at once; when it starts again the closure is called again.
@@ -9,6 +9,8 @@
 //! Let a node bind its endpoints before it does anything else. A message that is sent after a restart but before the bind arrives in a
 //! test, and is lost in production. If a node crashes before its first bind, the reverse happens: production delivers the messages sent so
 //! far, while the test loses them, and clients see their connections break at the next bind.
+
+// Read this file first, then `controlled.rs` for nodes in a test and `on_tokio.rs` for nodes outside one.
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/node.rs")]
 mod controlled;
@@ -82,8 +84,8 @@ type Pending = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 /// ```
 ///
 /// Each call is a scheduling point, and applies to the messages that are sent after it on any [`Network`](crate::net::Network).
-/// It uses up none of the test's `faults`. Its effect lasts, also across crashes, until the test makes the call in the last column:
-/// the search never heals it. A call that changes nothing is allowed.
+/// A call uses up none of the test's `faults`. Its effect lasts, also across crashes, until the test makes the call in the last
+/// column: the search never heals it. A call that changes nothing is allowed.
 ///
 /// A message counts as sent from the node of the task that sends it, and to the node that has bound its endpoint. So these calls
 /// do not affect tasks outside any node, or messages to a name that was never bound. A cut breaks

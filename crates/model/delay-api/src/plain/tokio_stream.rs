@@ -1,6 +1,6 @@
 //! Streams: those of the crate `tokio-stream`.
 
-// Its `JoinSet` is a type of ours.
+// `JoinSetStream` is ours, because `JoinSet` is a type of ours.
 #[path = "../tokio_stream/join_set.rs"]
 mod join_set;
 

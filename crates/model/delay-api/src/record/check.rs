@@ -86,7 +86,7 @@ pub struct Violation {
 pub struct Happened {
     /// The file.
     pub recording: PathBuf,
-    /// Its line.
+    /// The line in that file.
     pub line: u64,
     /// By the clock of its process, which is not earlier than those it had heard from.
     pub time: String,
@@ -232,7 +232,7 @@ impl Post {
 
 /// The event of an entry, if its name is known.
 fn read(vocabulary: &Vocabulary, entry: &Entry) -> Option<serde_json::Result<Box<dyn Told>>> {
-    // Its addresses are names that this process need not have.
+    // The entry's addresses are names that this process need not have.
     believing(|| match &entry.message {
         None => vocabulary.read(&entry.name, &entry.data),
         Some(Carried { travel, from, to }) => {

@@ -1,4 +1,4 @@
-//! Recordings: what a production run announced and sent, in a file a process, to be checked against the monitors later.
+//! Records the events and messages of a production run, in one file per process, so that monitors can check them later.
 //!
 //! A [`Vocabulary`] gives the types of events and messages names that last. [`start`] records them; [`check`] reads the
 //! files of all processes of a run, merges them by their clocks and tells the monitors of an [`Observer`].
@@ -34,6 +34,8 @@
 //! events of one microsecond apart. Times grow within a recording. A node's clock is never behind a time that it has
 //! received, so merging by `at` puts causes before effects. Unrelated events come in any order. Every message between
 //! nodes carries its time in 8 bytes, which are zero while nothing is recorded.
+
+// Read this file first, then `vocabulary.rs` and `check.rs`. `crates/delay-formats/src/recording/` writes and reads the files.
 
 mod check;
 mod vocabulary;

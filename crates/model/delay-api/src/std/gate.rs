@@ -1,4 +1,5 @@
-//! The part that all of these types share: their object in the World, and one op on it.
+//! What all types of this module share. A *gate* is the object in the World that stands for one such value, such as a lock or a
+//! thread. This file also performs one op on a gate.
 
 use super::{block, spin};
 pub(super) use delay_core::world::op::{Until, Usage};
@@ -55,7 +56,7 @@ impl Gate {
         Self(OnceLock::new())
     }
 
-    /// Its object, which traces call by this word. None if it belongs to another execution.
+    /// The gate's object, which traces call `word`. `None` if the object belongs to another execution.
     pub(super) fn object(&self, word: &'static str, site: Site) -> Option<Object> {
         within(|context| {
             let (execution, object) = *self.0.get_or_init(|| {

@@ -1,4 +1,4 @@
-//! Threads and what they share. Mirrors `std::{hint, sync, thread}`.
+//! Threads, locks, atomics and channels whose order the search controls. Mirrors `std::{hint, sync, thread}`.
 //!
 //! Inside a controlled execution a thread is a process like a task, and both may block. Outside one all of this behaves as std's.
 //!
@@ -17,6 +17,8 @@
 //! - `flavor = "current_thread"` refuses threads.
 //! - `Once::wait`, `OnceLock::wait`, `RwLockWriteGuard::downgrade`, mutable access to a `LazyLock`, pointer arithmetic
 //!   on `AtomicPtr`, and the atomics' `as_ptr`, `from_ptr`, `update` and `try_update` are missing.
+
+// Read `gate.rs` first, then `sync/lock.rs` as a typical type. `block.rs` shows how a thread waits.
 
 mod block;
 mod gate;

@@ -22,9 +22,9 @@ use delay_formats::{
 };
 use std::{mem, thread};
 
-/// Most different reads of a loop that is recognised.
+/// The maximum number of different reads in a loop that is recognised as spinning.
 const READS_MAX: usize = 64;
-/// Most reads and pauses in one of its rounds.
+/// The maximum number of reads and pauses in one round of such a loop.
 const REPEATS_MAX: usize = 1 << 12;
 
 /// Lets others move now and then, so that a loop of any kind has steps that can be counted.

@@ -1,4 +1,4 @@
-//! Durable storage of a node: a cell that holds a value, a log that is appended to.
+//! Storage that survives the crash of a node. A *store* is a cell, which holds one value, or a log, which is appended to.
 //!
 //! What is written may be lost in a crash until it was synced. A store is opened by its name: the same name on the same node, also
 //! after it has started again, is the same store. Every operation is a scheduling point, so that a crash can come between any two.
@@ -27,6 +27,8 @@
 //!
 //! A log's file is `DIRECTORY/NODE/NAME.log`. [`keep_in`] returns an error if another process is using the directory.
 //! Nodes work as in a test, except that `node.crash()` loses no writes, because the process lives on.
+
+// Read this file first, then `handle.rs`, which leads to `controlled.rs` in a test and to `deployed.rs` outside one.
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/storage.rs")]
 mod controlled;

@@ -123,7 +123,7 @@ pub fn keep_in(directory: impl AsRef<Path>) -> Result<(), KeepError> {
         return Err(KeepError::TooLate(path.to_owned()));
     }
     create_directory(path).map_err(failed)?;
-    // It must be the same directory also after the process has changed its own.
+    // The path must name the same directory after the process has changed its working directory.
     let path = path.canonicalize().map_err(failed)?;
     let lock = OpenOptions::new().write(true).create(true).truncate(false).open(path.join(".lock")).map_err(failed)?;
     match lock.try_lock() {

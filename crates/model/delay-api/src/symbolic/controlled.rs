@@ -79,12 +79,12 @@ pub(super) fn below(input: Term, count: usize, site: Site) -> usize {
     (0..count).find(|value| decide(input.is(*value as u128), site)).unwrap_or_else(|| crate::bug!("it is one of them"))
 }
 
-/// Its value in the failure that is being told.
+/// The term's value in the failure that is being reported.
 pub(super) fn shown(term: Term) -> Option<u128> {
     context::with(|context| context.inputs.solving.shown(term))?
 }
 
-/// Its value in the text for a trace, if one is being made.
+/// The term's value in the text for a trace, if one is being made.
 fn for_trace(term: Term) -> Option<u128> {
     let is_shown = context::with(|context| context.inputs.showing == Some(Purpose::Trace))?;
     is_shown.then(|| shown(term).unwrap_or_else(|| within(|context| context.inputs.solving.path.value(term))))
@@ -118,7 +118,7 @@ pub(super) fn assume(condition: &dyn Fn() -> bool, site: Site) {
             vec![join(Op::Or, &ways).unwrap_or(Term::constant(Sort::BOOL, 0))]
         }
     };
-    // It takes inputs away from the other tasks too, so they may come first.
+    // An assumption takes inputs away from the other tasks too, so they may come first.
     let _op = (!is_alone).then(|| point::op(Class::Signal));
     if !within(|context| context.assume(&conditions, site))
         && within(|context| context.polling.is_poll)

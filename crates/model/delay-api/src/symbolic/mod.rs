@@ -1,7 +1,9 @@
-//! Inputs that stand for all their values. Needs the feature `inputs`; see the guide's page on symbolic inputs.
+//! Symbolic inputs, with which one test covers all values of an integer. Needs the feature `inputs`; see the guide's page on them.
 //!
 //! [`input`] makes a [`Sym`], an integer that carries an expression through ordinary Rust. Where a comparison can come out either way,
 //! the search tries both. Outside a test a `Sym` is just its number.
+
+// Read `sym.rs` first, then `controlled.rs` for how a comparison becomes a choice of the search.
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/symbolic.rs")]
 pub(crate) mod controlled;

@@ -217,7 +217,7 @@ impl<T: Integer> Hash for Sym<T> {
 }
 
 impl<T: Integer> fmt::Debug for Sym<T> {
-    /// Its value, as for `Display`: the program may compare such texts. Only what `delay` itself shows is the expression.
+    /// Writes the value, as `Display` does: the program may compare such texts. Only `delay`'s own output shows the expression.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             Value::Known(value) => fmt::Debug::fmt(&value, f),

@@ -1,8 +1,8 @@
 //! The user's side of a World mailbox: the values of its queued messages, by message id.
 //!
-//! Shared by mpsc, oneshot and network endpoints. The World says which message moves; the value follows when the leaf
-//! is polled. Invariant: a queued message of a live receiver has its value here, from the sender's poll until the
-//! receiver's.
+//! Shared by mpsc, oneshot and network endpoints. The World says which message moves; the value follows when the op's future (its
+//! leaf: `delay-core/src/live/task/leaf.rs`) is polled. Invariant: a queued message of a live receiver has its value here, from
+//! the sender's poll until the receiver's.
 
 use super::{parcel::Parcel, values::Values, weak::Weak};
 use crate::{
@@ -58,9 +58,9 @@ pub(crate) struct Kind {
     pub(crate) delivery: Delivery,
     pub(crate) capacity: u32,
     pub(crate) word: &'static str,
-    /// It never holds more than one message, so its order is no question.
+    /// True if the mailbox never holds more than one message, so that order does not matter.
     pub(crate) one_message: bool,
-    /// It is an endpoint of a network.
+    /// True if the mailbox is an endpoint of a network.
     pub(crate) is_networked: bool,
 }
 
@@ -502,7 +502,7 @@ impl<T, V> Core<T, V> {
         found
     }
 
-    /// Most messages it holds. Never changes, so not an observation.
+    /// The maximum number of messages in the mailbox. The capacity never changes, so reading it is not an observation.
     #[track_caller]
     pub(crate) fn capacity(&self) -> usize {
         backend::within(self.execution, |context| context.world.state.mailboxes[self.object].capacity() as usize)

@@ -3,6 +3,8 @@
 //! In a test, the internals of barriers, cells, tokens and trackers are dropped without an operation. No history says
 //! which task drops their last `Arc`, and no task is left to observe the drop.
 
+// Read `oneshot.rs` first, as the simplest channel. `mpsc` and `oneshot` are built on `mailbox.rs`, and locks on `permits.rs`.
+
 mod barrier;
 pub mod broadcast;
 mod guard;

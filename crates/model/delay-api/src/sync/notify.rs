@@ -116,7 +116,7 @@ struct Asking {
     of: Control,
     ticket: Ticket,
     leaf: Leaf,
-    /// It was notified and has seen it.
+    /// True if the future was notified and has seen the notification.
     over: bool,
 }
 

@@ -7,7 +7,7 @@ use delay_formats::{hash::Fingerprint, settings::fault::BudgetId};
 pub(crate) struct Parcel<T> {
     /// Invariant: none once it was sent.
     pub(crate) value: Option<T>,
-    /// Its fingerprint, from the first poll on, unless it is opaque.
+    /// The value's fingerprint, from the first poll on, unless the value is opaque.
     pub(super) content: Option<Fingerprint>,
     /// Which budget its faults are taken from.
     pub(super) budget: BudgetId,

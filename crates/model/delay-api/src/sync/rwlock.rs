@@ -18,7 +18,7 @@ use std::{
 };
 use tokio::sync::{self as theirs, TryLockError};
 
-/// Most readers at once, as in tokio.
+/// The maximum number of readers at once, as in tokio.
 const READERS_MAX: u32 = u32::MAX >> 3;
 
 /// A value for many readers or one writer.

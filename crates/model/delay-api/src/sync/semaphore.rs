@@ -46,7 +46,7 @@ impl fmt::Debug for Semaphore {
 type Inner = Side<Held, theirs::OwnedSemaphorePermit>;
 
 impl Semaphore {
-    /// Most permits a semaphore can have.
+    /// The maximum number of permits that a semaphore can have.
     pub const MAX_PERMITS: usize = theirs::Semaphore::MAX_PERMITS;
 
     /// A semaphore with so many permits.

@@ -1,6 +1,6 @@
 //! The values of the messages in a mailbox, in the order they were put in.
 //!
-//! Most mailboxes never hold more than one: that one stands apart, so that they allocate nothing.
+//! A mailbox usually holds at most one value. That value is stored inline, so such a mailbox allocates nothing.
 
 use delay_core::ids::Message;
 use std::{collections::VecDeque, mem};

@@ -47,7 +47,7 @@ impl<F: Future> Future for Caught<F> {
     }
 }
 
-/// It is a failure unless somebody joins the task.
+/// Keeps the task's panic, which is a failure unless somebody joins the task.
 fn keep(message: String) {
     let place = context::take_panic().map(|(_, place)| place);
     context::with(|context| {

@@ -75,7 +75,7 @@ impl Target {
         Id(Named::Controlled(self.process))
     }
 
-    /// It is asked for among others, in the order in which they were spawned.
+    /// Tells the World that the caller checks this task among others, in the order in which they were spawned.
     pub(super) fn asked_in_order(&self) {
         backend::within_if(self.execution, |context| context.hint(Hint::AskInOrder(self.process)));
     }

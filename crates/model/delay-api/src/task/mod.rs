@@ -1,5 +1,7 @@
 //! Tasks: spawn, join, abort, yield. Mirrors `tokio::task`.
 
+// Read `spawn` in this file first, then `handle.rs`.
+
 mod blocking;
 mod caught;
 pub mod coop;
@@ -98,7 +100,7 @@ where
 {
     let site = Site::caller();
     if context::is_controlled() {
-        // It shares the thread of its spawner.
+        // The new task shares the thread of its spawner.
         context::with(|context| {
             context.pin(context.origin());
             context.pin(Origin::of(site));

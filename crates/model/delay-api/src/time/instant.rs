@@ -39,7 +39,7 @@ enum At {
     Virtual {
         nanos: i128,
         seen: bool,
-        /// It is a sum or a difference, and so may be a deadline.
+        /// True if the instant is a sum or a difference, and so may be a deadline.
         is_computed: bool,
         /// Who has read it from the clock, and in which poll.
         reading: Option<(Process, u64)>,

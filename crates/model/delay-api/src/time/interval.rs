@@ -69,7 +69,7 @@ pub fn interval_at(start: Instant, period: Duration) -> Interval {
 /// What a virtual interval waits for.
 #[derive(Debug)]
 enum Next {
-    /// It ticks at once: when it is its process's turn.
+    /// The interval ticks at once, as soon as its process has a turn.
     Turn {
         leaf: Leaf,
         /// When the tick was due, and the poll that it was due in.

@@ -1,11 +1,13 @@
-//! Time. Mirrors `tokio::time`.
+//! Sleeps, timeouts, intervals and instants. Mirrors `tokio::time`.
 //!
-//! Inside a controlled execution time is virtual: no real time passes, deadlines pass in order and at any moment,
-//! and a task may be slow to see it. That a timer fires is a choice like
-//! any other, ranked after what the processes themselves can do. Outside one, the clock is tokio's.
+//! Inside a controlled execution time is virtual: no real time passes, deadlines pass in order and at any moment, and a task may
+//! be slow to notice. Firing a timer is a choice like any other, and by default comes after what the tasks themselves can do.
+//! Outside a controlled execution, the clock is tokio's.
 //!
-//! Invariant: what time it is becomes part of the program state only once the program looks: timers are kept by how
-//! long they have to run.
+//! Invariant: the current time becomes part of the program state only once the program reads it. Timers are kept by their
+//! remaining time.
+
+// Read `sleep.rs` first: timeouts and intervals are built on its timer.
 
 mod instant;
 mod interval;

@@ -78,11 +78,11 @@ pub(super) struct Timer {
     due: Due,
     /// The time since the start it is due, from its first poll on.
     settled: Option<u64>,
-    /// Its deadline while the World does not have it, and the poll in which it was put there.
+    /// The timer's deadline while the World does not have it, and the poll in which the deadline was set aside.
     aside: Option<(u64, u64)>,
     fired: bool,
     was_polled: bool,
-    /// Its leaf waits for nothing, since the deadline has passed.
+    /// True if the timer's leaf waits for nothing, since the deadline has passed.
     is_due: bool,
 }
 
@@ -140,7 +140,7 @@ impl Timer {
         self.aside.map_or_else(|| self.time(context), |(deadline, _)| deadline)
     }
 
-    /// It is an interval's, and pending.
+    /// Lets the timer run on when its leaf is dropped. This is for the pending timer of an interval.
     pub(super) fn keep(&self) {
         backend::within(self.execution, |context| self.leaf.keep(context));
     }

@@ -1,6 +1,8 @@
-//! Streams over our channels and timers. Mirrors the crate `tokio-stream`, whose names and signatures these have.
+//! Streams over `delay`'s channels and timers. Mirrors the crate `tokio-stream`, with the same names and signatures.
 //!
-//! What needs no control is the crate's own. The wrappers, and the methods that need a timer, are over ours.
+//! Items that need no control are re-exported from that crate. The wrappers, and the methods that need a timer, use `delay`'s types.
+
+// Read `wrappers.rs` first, then `ext.rs` for the methods of streams.
 
 mod ext;
 mod join_set;

@@ -113,7 +113,7 @@ impl Flag {
         }
     }
 
-    /// It and its ancestors.
+    /// This flag and its ancestors.
     fn line(self: &Arc<Self>) -> impl Iterator<Item = &Arc<Self>> {
         iter::successors(Some(self), |flag| flag.parent.as_ref())
     }

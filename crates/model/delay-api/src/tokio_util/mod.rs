@@ -1,7 +1,10 @@
-//! What of the crate `tokio-util` has to be controlled: its types over ours, with its names and signatures.
+//! The types of the crate `tokio-util` that the search has to control, such as `CancellationToken` and `TaskTracker`. They are
+//! built on `delay`'s types, with tokio-util's names and signatures.
 //!
-//! Inside a controlled execution tokio-util's own types would be shared memory: what they hold would not be part of the
-//! state. Outside one a cancellation token and a task tracker are tokio-util's own.
+//! Inside a controlled execution tokio-util's own types would be shared memory, whose contents would not be part of the state.
+//! Outside one, a cancellation token and a task tracker are tokio-util's own.
+
+// Read `cancellation.rs` first, as a typical type.
 
 mod abort_on_drop;
 mod cancellation;
@@ -19,7 +22,7 @@ pub mod sync {
         poll_semaphore::PollSemaphore,
         poll_sender::{PollSendError, PollSender},
     };
-    // It needs no control: it holds a future, and nothing that anybody else could see.
+    // `ReusableBoxFuture` needs no control: it holds a future, and nothing that another task could see.
     pub use ::tokio_util::sync::ReusableBoxFuture;
 }
 

@@ -1,6 +1,6 @@
 //! A sender for hand-written futures. Mirrors `tokio_util::sync::PollSender`.
 //!
-//! Its values must not borrow anything (`T: 'static`), which tokio-util's may.
+//! Unlike with tokio-util's sender, the values must not borrow anything (`T: 'static`).
 
 use crate::sync::mpsc::{OwnedPermit, Sender, error::SendError};
 use delay_formats::site::Site;

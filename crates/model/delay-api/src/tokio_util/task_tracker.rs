@@ -46,7 +46,7 @@ pub struct TaskTracker {
 struct Tracked {
     /// Invariant: held while it is not closed.
     is_closed: watch::Sender<bool>,
-    /// It was closed and empty, and is so no more.
+    /// Notified when a tracker that was closed and empty stops being so.
     was_done: Notify,
 }
 
@@ -58,7 +58,7 @@ impl Tracked {
         Self { is_closed, was_done: Notify::new() }
     }
 
-    /// It is about to be opened, or to track a task.
+    /// Called before the tracker is reopened, or tracks another task.
     fn revive(&self) {
         if self.is_closed.is_deserted() {
             self.was_done.notify_waiters();

@@ -81,8 +81,8 @@ impl Checker {
         self
     }
 
-    /// Most delays of an execution that the result covers. Without it the bound rises until nothing is left or the budget ends.
-    /// Samples may go [beyond the bound](Self::beyond_bound).
+    /// The maximum number of delays in an execution that the result covers. If this is not set, the bound rises until nothing is
+    /// left or the budget ends. Samples may go [beyond the bound](Self::beyond_bound).
     ///
     /// A test with `expect = "fail"` may be searched beyond its limit. This happens if nothing was found within the
     /// limit and the search has had to divide steps, because the same bug may then need more delays.
@@ -122,7 +122,7 @@ impl Checker {
         self
     }
 
-    /// Most steps of an execution; a longer one is cut and counted as truncated.
+    /// The maximum number of steps in an execution. A longer execution is cut and counted as truncated.
     ///
     /// # Panics
     /// If 0.
@@ -170,7 +170,7 @@ impl Checker {
     ///
     /// Unless this is set, a large search makes independent steps in one order only.
     ///
-    /// It does not do so with `max_delays`, `granularity = "op"`, `end = "body"`, a `cache` other than `"state"`, a
+    /// The search does not do so with `max_delays`, `granularity = "op"`, `end = "body"`, a `cache` other than `"state"`, a
     /// `mode` other than `"ses"` or `"portfolio"`, live execution, shards, saved searches, liveness monitors, or
     /// executions that are cut.
     ///
@@ -204,15 +204,15 @@ impl Checker {
         self
     }
 
-    /// Most states to visit.
+    /// The maximum number of states to visit.
     #[must_use]
     pub const fn max_states(mut self, states: u64) -> Self {
         self.config.max_states = Some(states);
         self
     }
 
-    /// Most bytes for what was visited, by default half of the test's memory. The rest of a search may take four times that. A search
-    /// that has used them up stops and says so, or goes over to sampling.
+    /// The maximum size of the cache of visited states in bytes, by default half of the test's memory. The rest of a search may
+    /// take four times that. A search that has used up this memory stops and says so, or switches to sampling.
     ///
     /// The rest gets at least 64 MiB, and at most half of the test's memory. Setting this size raises the default limit of the test to
     /// eight times the size, and that of the process to twice the size.
@@ -226,8 +226,9 @@ impl Checker {
         self
     }
 
-    /// Most bytes that the test adds to the resident memory of its process, whoever allocates them; 4 GiB by default. A search that
-    /// reaches them stops and is inconclusive. `DELAY_MAX_MEMORY`, the limit of a whole run, wins over it. On Linux only.
+    /// The maximum number of bytes that the test adds to the resident memory of its process, whoever allocates them; 4 GiB by
+    /// default. A search that reaches this limit stops and is inconclusive. `DELAY_MAX_MEMORY`, the limit of a whole run,
+    /// overrides it. On Linux only.
     ///
     /// # Panics
     /// If 0.

@@ -45,12 +45,12 @@ pub enum Flavor {
 /// What a test does if its search finds nothing but proves little, for example because it ran out of time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Inconclusive {
-    /// It passes.
+    /// The test passes.
     Allow,
-    /// It passes, and prints a warning that the test runner does not capture.
+    /// The test passes, and prints a warning that the test runner does not capture.
     #[default]
     Warn,
-    /// It fails.
+    /// The test fails.
     Deny,
 }
 

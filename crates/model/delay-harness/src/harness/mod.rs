@@ -1,10 +1,11 @@
-//! One test from start to end: settings, pins, search, confirmation, minimisation, saving, report.
+//! Runs one test: reads its settings, replays its pins, searches, and then confirms, saves, minimises and reports a failure. Read
+//! `test/mod.rs` first, then `plan/mod.rs` for the search and `session.rs` for what happens to a finding.
 //!
-//! The outer ring: here things may be printed, allocated and fail. Nothing below it knows that a command line tool
-//! exists. `tests/tidy/arrows.txt` lists the layers of this folder.
+//! This is the outermost layer of the model, so code here may print, allocate and fail. Nothing below it knows that a command
+//! line tool exists. `tests/tidy/arrows.txt` lists the layers of this folder.
 //!
-//! Invariants: a test that is told as passed has replayed its pins and stands behind its coverage statement; a failure
-//! is saved before it is minimised.
+//! Invariants: a test that is reported as passed has replayed its pins, and its coverage statement is true; a failure is saved
+//! before it is minimised.
 
 mod backtrace;
 mod body;

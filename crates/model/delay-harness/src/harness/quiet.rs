@@ -24,7 +24,7 @@ use std::{
 };
 pub(super) use streams::aloud;
 
-/// Most of what an execution prints that is shown, in bytes.
+/// The maximum number of bytes that are shown of an execution's output.
 const SHOWN_BYTES_MAX: u64 = 64 << 10;
 
 /// Whose the standard streams are.

@@ -9,9 +9,9 @@ use delay_core::{
 use delay_formats::verdict::{Goal, Wait, place};
 use std::{collections::BTreeSet, time::Duration};
 
-/// Most events that are shown of what goes on for ever.
+/// The maximum number of events that are shown of the round that repeats for ever.
 const ROUND_MAX: usize = 6;
-/// Most events of each kind that are shown between a dead end and that round.
+/// The maximum number of events of each kind that are shown between a dead end and that round.
 const CONSEQUENCES_MAX: usize = 3;
 
 /// A task that is blocked.

@@ -10,9 +10,9 @@ use delay_formats::{
 };
 use std::collections::BTreeSet;
 
-/// Most hops from task to task that are followed.
+/// The maximum number of hops from task to task that are followed.
 const HOPS_MAX: usize = 32;
-/// Most events that one hop looks back over: each may need a scan of all before it.
+/// The maximum number of events that one hop looks back over: each may need a scan of all before it.
 const DISTANCE_MAX: usize = 1_000;
 
 /// One link of a chain, by the indices of its events.

@@ -17,11 +17,11 @@ use delay_explorers::{
 };
 use delay_formats::verdict::Violation;
 
-/// Most conflicts that are looked for. A monitor that counts depends on all of its announcements.
+/// The maximum number of conflicts that are looked for. A monitor that counts depends on all of its announcements.
 const CONFLICTS_MAX: usize = 3;
-/// Most runs of one scan.
+/// The maximum number of runs in one scan.
 const RUNS_MAX: usize = 64;
-/// Most steps of one scan.
+/// The maximum number of steps in all runs of one scan.
 const STEPS_MAX: usize = 100_000;
 
 /// What becomes of the objection when announcements are withheld.

@@ -1,4 +1,4 @@
-//! The interventions of an execution as a report lists them.
+//! The interventions of an execution (see `interventions/mod.rs`), as a report lists them.
 
 use super::interventions::{Effect, Intervention};
 use delay_core::{
@@ -19,7 +19,7 @@ pub struct Deviation {
     pub kind: Kind,
 }
 
-/// The kinds of deviations. Most have the index of their event.
+/// The kinds of deviations. A plain `usize` in a variant is the index of the deviation's event.
 #[derive(Clone, Debug)]
 pub enum Kind {
     /// A fault is injected.
@@ -46,7 +46,7 @@ pub enum Kind {
 /// A task could move, and does not.
 #[derive(Clone, Debug)]
 pub struct Stall {
-    /// Its name.
+    /// The task's name.
     pub process: String,
     /// The virtual time that passes meanwhile.
     pub lasts: Duration,

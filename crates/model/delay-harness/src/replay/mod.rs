@@ -1,4 +1,8 @@
-//! Puts an execution through Live again: by its explorer and its deviations.
+//! Replays, minimises and explains an execution. A replay runs the user's code again (`delay_core::live::Live`), in the order
+//! that the execution's explorer and deviations give.
+//!
+//! Read `replay` in this file first, then `minimise.rs`, and `story.rs` for what a report shows. `incident/` searches around a
+//! pin that no longer fails.
 
 pub mod afterwards;
 mod causes;
@@ -46,7 +50,8 @@ pub fn deviations(trace: &Trace) -> Vec<Deviation> {
 
 /// How far a replay goes. Beside a ticker, that of a fixed bug would go on to `max_steps`.
 ///
-/// It is a power of two, so that a trace which was cut there is cut at the same step again. Loops and dead ends need longer walks.
+/// The limit is a power of two, so that a trace which was cut there is cut at the same step again. Loops and dead ends need
+/// longer walks.
 pub(crate) fn choices_max(trace: &Trace) -> u64 {
     let steps = if trace.verdict == Verdict::Pass { trace.steps } else { trace.steps.saturating_mul(4) };
     let enough = steps.max(delay_formats::limits::LONG_STEPS.into()).checked_next_power_of_two();

@@ -1,4 +1,4 @@
-//! The executions that differ from a failing one by one decision, and that show which decisions matter.
+//! The *neighbours* of a failing execution: the executions that differ from it by one decision, and so show which decisions matter.
 //!
 //! Invariant: every outcome here is that of an execution that was run. All bounds are counts, but for the allowance of time.
 
@@ -23,7 +23,7 @@ use delay_formats::{
 };
 use std::mem;
 
-/// Most neighbours that are run.
+/// The maximum number of neighbours that are run.
 const RUNS_MAX: u32 = 200;
 /// No neighbour is started after this many steps.
 const STEPS_MAX: u64 = 40_000;
@@ -35,13 +35,13 @@ const FURTHER_STEPS: usize = 8;
 /// How a neighbour ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// It passes.
+    /// The neighbour passes.
     Passes,
-    /// It was cut after this many steps, without a failure.
+    /// The neighbour was cut after this many steps, without a failure.
     Cut(usize),
-    /// It has the same failure.
+    /// The neighbour has the same failure.
     FailsAlike,
-    /// It has another failure.
+    /// The neighbour has another failure.
     FailsOtherwise,
 }
 
@@ -161,7 +161,7 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
     pub(super) fn nearest(&mut self, end: &Position, suspect: Option<u32>, events: &[Event]) -> Option<Neighbour> {
         self.search(end, suspect, events).or_else(|| {
             let steps = end.deviations.first()?.step + 1;
-            // It is run even if the search has used up its counts, and is none of the failing neighbours that the search has counted.
+            // The default schedule is run even if the search has used up its counts, and is not counted as a failing neighbour.
             let counts = (mem::take(&mut self.runs), mem::take(&mut self.steps), self.failures);
             let default = self.good_neighbour(&Position { deviations: Vec::new(), steps }, events);
             (self.runs, self.steps, self.failures) = counts;

@@ -1,4 +1,5 @@
-//! Removes the interventions that a failure does not need. A sampled failure can have hundreds around the one lost message that matters.
+//! Removes the interventions (see `interventions/mod.rs`) that a failure does not need. A sampled failure can have hundreds
+//! around the one lost message that matters.
 
 use super::interventions::{self, Effect, Intervention, Matching};
 use delay_core::live::Live;
@@ -12,7 +13,7 @@ use delay_explorers::{
 };
 use delay_formats::verdict::{Deviation, Finding, Goal, Violation};
 
-/// Most steps of all candidates; a count, so that the result is the same on every machine that has the time.
+/// The maximum number of steps of all candidates together. A count gives the same result on every machine that has the time.
 const STEPS_MAX: u64 = 1 << 20;
 /// A candidate gets twice the steps of the finding and so many more, since the tasks that paused have their turns again.
 const EXTRA_STEPS: u32 = 256;

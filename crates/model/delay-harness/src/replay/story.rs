@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 
 /// With more steps that have delays, none is left out to see whether it is needed, and a report does not show them one by one.
 pub(crate) const TURNS_MAX: usize = 8;
-/// Most links that are followed back from a conflict.
+/// The maximum number of links that are followed back from a conflict.
 const CONFLICT_HOPS_MAX: usize = 3;
 
 /// An execution with the names and events of a report.
@@ -69,7 +69,7 @@ pub struct Story {
 /// A deviation, and whether it matters.
 #[derive(Clone, Debug)]
 pub struct Turn {
-    /// Its step and delays.
+    /// The deviation's step and delays.
     pub deviation: Deviation,
     /// The process that moves.
     pub process: String,

@@ -1,4 +1,5 @@
-//! Solvers for conditions on bit-vectors: the built-in one, and z3 with the feature of that name.
+//! Solvers for conditions on bit-vectors: the built-in one, and z3 with the feature of that name. Read the trait `Solver` in this
+//! file first, then `sat.rs` for the built-in solver.
 
 #[cfg(any(test, not(feature = "z3")))]
 mod circuit;
@@ -20,7 +21,7 @@ pub(crate) enum Answer {
     /// One for each input.
     Values(Vec<u128>),
     Never,
-    /// It gave up, after an amount of work that does not depend on the machine.
+    /// The solver gave up, after an amount of work that does not depend on the machine.
     Unknown,
 }
 

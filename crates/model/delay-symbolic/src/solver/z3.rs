@@ -9,7 +9,7 @@ use std::io;
 /// z3's measure of work for one question: a few seconds.
 const WORK_MAX: u32 = 20_000_000;
 
-/// It is started again when it knows this many terms.
+/// z3 is restarted once it knows more than this many terms.
 const TERMS_MAX: usize = 100_000;
 
 #[derive(Default)]

@@ -18,7 +18,7 @@ use tempfile::TempDir;
 
 /// The node of the cluster that the judge's clients are on.
 pub(crate) const CLIENTS: &str = "clients";
-/// Most clients; there is a name for one more, who reads at the end.
+/// The maximum number of clients. There is a name for one more client, which reads at the end.
 pub(crate) const CLIENTS_MAX: u64 = 1_000;
 const NAMES: usize = CLIENTS_MAX as usize + 1;
 /// Ports that the system does not give to outgoing connections: else one of those might have the port of a process that is about to start

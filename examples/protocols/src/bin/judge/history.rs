@@ -226,11 +226,11 @@ struct Heard<S: Subject> {
 /// How a call ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
-    /// It is not known yet.
+    /// The outcome is not known yet.
     Open,
     /// As it should, or nobody will ever know; also for a return.
     Known,
-    /// It was declined.
+    /// The call was declined.
     Declined,
 }
 

@@ -47,7 +47,7 @@ pub(crate) struct Plan {
 /// What becomes of the stores of replicas that are killed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Stores {
-    /// They start again with them.
+    /// The replicas restart with their stores.
     Kept,
     /// All replicas of a group lose them at once, in every round: no service can bear that, and the judge must see it.
     Lost,

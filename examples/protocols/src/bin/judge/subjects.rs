@@ -16,7 +16,7 @@ const NAMES: u64 = 200;
 /// Accounts, and what is in each at the beginning.
 pub(crate) const ACCOUNTS: u64 = 40;
 pub(crate) const OPENED_WITH: u64 = 100;
-/// Most that is transferred at a time: so much that some transfers are declined.
+/// The maximum amount of one transfer. It is high enough that some transfers are declined.
 const TRANSFERRED_MAX: u64 = 60;
 
 /// An object that is judged, and what its clients ask for. Calls can be kept in a file.

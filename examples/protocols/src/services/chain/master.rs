@@ -1,7 +1,7 @@
 //! Who makes the views of a chain.
 //!
-//! It suspects a replica that has not answered for a while, and takes it out; one that answers and is not in the chain joins it at the
-//! tail. Its suspicions may be wrong. It may crash: until it starts again, from its disk, the chain stays as it is.
+//! The master suspects and removes a replica that has not answered for a while. A replica that answers and is not in the
+//! chain joins at the tail. A suspicion may be wrong. The master may crash: until it restarts from disk, the chain is unchanged.
 
 use super::{Message, View};
 use crate::services::{

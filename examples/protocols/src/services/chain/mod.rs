@@ -93,7 +93,7 @@ pub struct Entry<Op> {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(bound = "Op: Data")]
 pub enum Record<Op> {
-    /// It is in this view now.
+    /// The replica is in this view now.
     View(View),
     /// After so many entries come these, and no others.
     Entries {

@@ -20,8 +20,8 @@ pub(super) struct Successor {
     pub(super) has: usize,
     /// For how many ticks nothing has come of what was sent.
     pub(super) stalled: u32,
-    /// It is to be asked how far it is.
+    /// True if the successor must be asked how many entries it has.
     pub(super) probe: bool,
-    /// It has said something.
+    /// True if the successor has said something.
     pub(super) is_heard: bool,
 }

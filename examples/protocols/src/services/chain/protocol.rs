@@ -30,7 +30,7 @@ pub struct Replica<M: Machine> {
     bug: Bug,
     /// The newest it has heard of. Invariant: durable before anything is done in it, but for the first, which all know.
     view: View,
-    /// It has something on its disk.
+    /// True if the replica has something on its disk.
     is_founded: bool,
     log: Vec<Entry<M::Op>>,
     /// Of the log so many entries are in the records.

@@ -7,7 +7,7 @@ pub enum Bug {
     None,
     /// T3: it does not ask its last participant.
     SkipsLast,
-    /// It tells the other participant what it thinks, instead of what was decided at the first.
+    /// The coordinator tells the other participant its own opinion, instead of what was decided at the first participant.
     TrustsItself,
     /// If the first participant does not answer its decision, it takes the transaction for aborted.
     TakesSilenceForAbort,

@@ -230,7 +230,7 @@ impl Services {
     }
 }
 
-/// Most replicas, and most dispatchers, of a group.
+/// The maximum number of replicas in a group, and also of dispatchers.
 const MEMBERS_MAX: usize = 64;
 
 impl FromStr for Services {

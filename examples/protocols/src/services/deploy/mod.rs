@@ -73,7 +73,7 @@ fn group_of<M: Machine>(net: &Network<MessageOf<M>>, group: &file::Group) -> Gro
 
 /// Takes on the roles of a node, each as a node of its own: its stores are in a directory of its name.
 ///
-/// They run until the process ends.
+/// The roles run until the process ends.
 ///
 /// # Errors
 /// If the node is none of the cluster, or a file does not say what is needed.

@@ -91,7 +91,7 @@ impl<M: Machine> Default for Sessions<M> {
 pub enum Seen<Ret> {
     /// Nothing: it is to be carried out.
     New,
-    /// It was the client's last, and this came of it.
+    /// The request was the client's latest, and this was its result.
     Answered(Ret),
     /// The client has asked for something else since: nobody waits for it.
     Stale,

@@ -1,6 +1,6 @@
 //! A participant of two-phase commit: it keeps accounts, and votes on what is to be added to them.
 //!
-//! It is the replicated one of section 6: [`commit`](crate::services::commit) has the coordinator. Whether a transaction commits is decided
+//! This is the replicated participant of section 6; [`commit`](crate::services::commit) has the coordinator. A transaction is decided
 //! by the participant that is asked first to decide it, so that it is known as long as that one's replicas are.
 //!
 //! Invariants: no balance is negative; what a transaction takes is set aside from its vote on; a transaction that is decided here

@@ -24,7 +24,7 @@ pub enum Op {
 pub enum Ret {
     /// What a key has.
     Value(Option<String>),
-    /// It has the value now.
+    /// The key has the value now.
     Done,
     /// Whether it has the new value now.
     Swapped(bool),

@@ -28,7 +28,7 @@ pub const REPLICAS: [&str; 3] = ["r0", "r1", "r2"];
 /// Whether the first two replicas hear of each other.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Links {
-    /// They do.
+    /// All replicas reach each other.
     All,
     /// Each of them has the third only.
     Cut,
@@ -103,7 +103,7 @@ pub async fn a_promise_is_kept(bug: Bug) {
     }
 }
 
-/// It has accepted what was never chosen, and hears that its slot is.
+/// The replica has accepted a value that was never chosen, and then hears that the slot is chosen.
 pub async fn what_was_missed_is_asked_for(bug: Bug) {
     let (net, mut others) = alone(Faults::NONE, bug);
     let (older, newer) = (Ballot { round: 1, leader: 0 }, Ballot { round: 1, leader: 1 });

@@ -17,11 +17,11 @@ const STALLED_TICKS: u32 = 2;
 /// What a replica is.
 #[derive(PartialEq, Eq, Hash, Debug)]
 pub(super) enum Role<Op> {
-    /// It follows whoever leads.
+    /// The replica follows whoever leads.
     Follower,
-    /// It asks for promises of the ballot that it has promised itself.
+    /// The replica asks for promises of the ballot that it has promised itself.
     Candidate(BTreeMap<Id, Promised<Op>>),
-    /// It has those of a majority.
+    /// The replica has the promises of a majority.
     Leader(Leader<Op>),
 }
 
@@ -51,7 +51,7 @@ pub(super) struct Leader<Op> {
     accepted: BTreeMap<Slot, BTreeSet<Id>>,
     /// Not proposed yet.
     queue: VecDeque<Request<Op>>,
-    /// It has proposed, and accepts that itself once it is durable.
+    /// The slots in which the leader has proposed. It accepts each proposal itself once the proposal is durable.
     own: Vec<Slot>,
     /// For how many ticks nothing was chosen.
     stalled: u32,
@@ -77,7 +77,7 @@ impl<M: Machine> Replica<M> {
         self.owes_prepare = true;
     }
 
-    /// Its own promise counts too.
+    /// The candidate's own promise counts too.
     pub(super) fn prepare(&mut self, out: &mut OutOf<M>) {
         let chosen = self.chosen;
         let votes: BTreeMap<_, _> = self.accepted.range(chosen..).map(|(slot, vote)| (*slot, vote.clone())).collect();

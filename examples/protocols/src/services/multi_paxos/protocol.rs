@@ -21,9 +21,9 @@ const TOLD_BYTES_MAX: usize = 4 * BATCH_BYTES_MAX;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(bound = "Op: Data")]
 pub enum Record<Op> {
-    /// It has promised a ballot.
+    /// The replica has promised a ballot.
     Promised(Ballot),
-    /// It has accepted something; or it knows that this is chosen.
+    /// The replica has accepted this batch, or knows that the batch is chosen.
     Accepted {
         /// In which ballot.
         ballot: Ballot,
@@ -60,7 +60,7 @@ pub struct Replica<M: Machine> {
     silent: u32,
     /// What it is told of others is to be learnt up to here.
     behind: Slot,
-    /// It has asked for slots up to here at most, and waits for them until the next tick.
+    /// The replica has asked for slots up to here at most, and waits for them until the next tick.
     asked: Option<Slot>,
     /// To be sent once it is durable.
     promises: Vec<Address>,

@@ -65,7 +65,7 @@ struct Seat {
     process: Option<u64>,
     /// Those before it, the last first. They are not let in again: two that live would push each other out for ever.
     replaced: VecDeque<u64>,
-    /// Its connection, that may have ended.
+    /// The task that serves the node's connection. The connection may have ended.
     serving: Option<AbortOnDropHandle<()>>,
 }
 
@@ -150,7 +150,7 @@ where
                 "a new process has connected under the name of a connected node, and replaces that node; if both processes are running, stop one"
             );
         }
-        // It stays in its seat until it has ended: this may be cut short, too.
+        // The old connection stays in the seat until it has ended, because this task may be aborted too.
         last.abort();
         let _ = last.await;
         seat.serving = None;

@@ -23,7 +23,7 @@ pub enum ClusterError {
     },
     /// Not TOML, or with keys that a cluster file does not have: what and where.
     Syntax(String),
-    /// It names no node.
+    /// The cluster file names no node.
     NoNodes,
     /// Two nodes of one name.
     NodeTwice(String),
@@ -63,7 +63,7 @@ pub enum ClusterError {
     NotLoopback {
         /// Which node.
         node: String,
-        /// Its address.
+        /// The node's address.
         address: String,
     },
     /// Connections cannot be accepted.

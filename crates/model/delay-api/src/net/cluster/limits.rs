@@ -26,11 +26,11 @@ pub struct Limits {
     /// Largest message with its names, as bytes. A larger one is refused by `send`; one received ends its connection. Nodes that connect tell
     /// each other: what is sent must be within both limits.
     pub frame_bytes_max: usize,
-    /// Most bytes that wait for a node. Past it `send` waits if the node is connected; else the message is lost.
+    /// The maximum number of bytes queued for a node. Beyond that, `send` waits if the node is connected; else the message is lost.
     pub queue_bytes_max: usize,
-    /// Most bytes from other nodes that wait in an inbox. Past it the connection they come from is not read.
+    /// The maximum number of bytes from other nodes that wait in an inbox. Beyond that, the connection they come from is not read.
     pub inbox_bytes_max: usize,
-    /// Most connections that have not said yet whose they are. Past it the one that has been silent longest is closed.
+    /// The maximum number of connections that have not yet named their node. Beyond that, the one silent for longest is closed.
     pub newcomers_max: usize,
     /// How long connecting, and saying who one is, may take; with TLS also proving it.
     #[serde(rename = "connect_ms", deserialize_with = "milliseconds")]

@@ -119,9 +119,9 @@ impl Queue {
 
 /// What became of a message.
 pub(in crate::net) enum Put {
-    /// It is queued, or lost.
+    /// The message is queued, or lost.
     Done,
-    /// It waits for room.
+    /// The message waits for room in the queue.
     Waits(Pin<Box<dyn Future<Output = ()> + Send + Sync>>),
 }
 

@@ -1,4 +1,4 @@
-//! `Mutex` and `RwLock`: std's own behind a gate, so that under test they are free whenever they are asked for.
+//! `Mutex` and `RwLock`: std's own behind a gate (`std/gate.rs`), so that under test they are free whenever they are asked for.
 
 use crate::std::gate::{Gate, OnDrop, Until, Usage, Visit, surely, within};
 use delay_core::world::op::GateOp;

@@ -1,4 +1,4 @@
-//! What is done once: std's own behind a gate that is locked while it is done.
+//! What is done once: std's own behind a gate (`std/gate.rs`) that is locked while it is done.
 //!
 //! In a static it is done once for all executions, so there it is no op and has no steps.
 

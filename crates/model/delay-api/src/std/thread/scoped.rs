@@ -62,7 +62,8 @@ impl Drop for Member {
     fn drop(&mut self) {
         surely(&self.0.gate, self.1, |visit| {
             if let Some(visit) = visit {
-                // It may have written to what it borrows. A sum, since the order of the ends tells nothing.
+                // The thread may have written to what it borrows. The marks are summed, since the order in which threads end
+                // tells nothing.
                 let mark = within(|context| context.world.ledger.actors_mark());
                 visit.change(visit.look(|gate| GateOp::Set(gate.word - 1, gate.version.plus(mark))));
             } else if theirs::panicking() {

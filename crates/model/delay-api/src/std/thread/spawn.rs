@@ -79,7 +79,7 @@ fn controlled<T: 'static>(name: Option<String>, f: impl FnOnce() -> T + 'static,
     }
     let end = End(Arc::default());
     let object = end.0.object("thread", site);
-    // If the engine ends a thread, a destructor's `join().unwrap()` must not panic. Most such threads return nothing.
+    // If the engine ends a thread, a destructor's `join().unwrap()` must not panic. Such a thread usually returns `()`.
     let nothing = (Box::new(()) as Box<dyn Any>).downcast().ok().map(|nothing| *nothing);
     let result = Arc::new(Mutex::new(nothing));
     // In this order, so that what the closure borrows is given back before the end, even if it is never called.

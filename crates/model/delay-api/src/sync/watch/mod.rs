@@ -80,8 +80,8 @@ struct Core<T> {
     execution: u64,
     payload: Payload<T>,
     value: RwLock<T>,
-    /// It is part of something that tasks share, and goes with that: nobody is left to see it go, and who drops the last share is nothing that task
-    /// has seen.
+    /// True if the channel is part of an object that tasks share, and is dropped with that object. No task is left to see that
+    /// drop, and no task's history says who drops the last share.
     is_part: bool,
 }
 

@@ -83,7 +83,7 @@ pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &
     file.write_all(&VERSION.to_le_bytes())?;
     file.write_all(&bytes.to_le_bytes())?;
     file.write_all(&checksum.to_le_bytes())?;
-    // Its name must not be there before its contents are.
+    // The contents must be on disk before the file gets its name.
     file.as_file().sync_all()?;
     file.persist(path)?;
     Ok(())

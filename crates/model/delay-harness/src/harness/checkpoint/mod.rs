@@ -78,7 +78,7 @@ impl Checkpoint {
     /// Looks at what lies there, and makes sure that something can be saved.
     ///
     /// # Errors
-    /// It cannot be gone on from, or nothing can be saved there.
+    /// If the saved search cannot be resumed, or nothing can be saved there.
     pub(super) fn open(place: &Place, subject: &Subject) -> Result<Self, String> {
         let path = place.directory.join(&subject.test.package).join(file_name(subject));
         let shown = path.display();

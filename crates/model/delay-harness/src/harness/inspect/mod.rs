@@ -1,7 +1,7 @@
 //! Checks on a test itself: what it reaches, whether its messages get through, whether it is deterministic.
 //!
-//! They record executions of their own, outside the search. The search skips states that it has seen and replays steps without
-//! running user code, so it cannot count executions.
+//! These checks record executions of their own, outside the search. The search skips states that it has seen and replays steps
+//! without running user code, so it cannot count executions.
 
 mod reach;
 pub(super) mod repeat;

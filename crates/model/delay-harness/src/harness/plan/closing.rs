@@ -16,7 +16,7 @@ use delay_formats::{
     verdict::{Conclusion, Stop},
 };
 
-/// Most states of a search that is made again with eager futures, and of that second one.
+/// The maximum number of states of a search that is repeated with eager futures, and of that second search.
 const LAZY_STATES: u64 = 1 << 10;
 const EAGER_STATES: u64 = 1 << 14;
 
@@ -108,7 +108,7 @@ impl Run<'_, '_, '_> {
             Splits::NONE.everywhere(Class::Poll).everywhere(Class::Attempt).everywhere(Class::Select),
         ));
         let (mut program, budget) = (self.session.program, self.session.budget.extended().up_to(EAGER_STATES));
-        // It proves nothing if it breaks the premises.
+        // The eager search proves nothing if it breaks the premises.
         (program.options.patience, program.options.premises_are_given) = (u64::MAX, false);
         let settings = Settings { jobs: 1, ..self.session.settings.with_movers(false) };
         let eager = search::search(program, self.explorer, &settings, &budget, &Keep::nowhere());

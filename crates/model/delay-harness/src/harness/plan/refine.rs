@@ -1,8 +1,8 @@
 //! Assume, notice, begin anew: a search has the cheapest assumptions first, until it has broken none of its own.
 //!
-//! An exhaustive search continues without the splits that it lacks for two million steps, or for a sixteenth of that
-//! without `max_delays`. Most bugs need no splits, and their schedules then stay short. Shards and saved searches split
-//! at once, and so do sampling and `"dpor"` if the test expects a pass.
+//! An exhaustive search continues without the splits (`delay-core/src/world/assume/splits.rs`) that it lacks for two million
+//! steps, or for a sixteenth of that without `max_delays`. A bug usually needs no splits, and its schedule then stays short.
+//! Shards and saved searches split at once, and so do sampling and `"dpor"` if the test expects a pass.
 //!
 //! Before the first split, and for a failing path, a survey of 32 random executions finds the places that must not be
 //! split (`delay-core/src/live/task/survey.rs`). In a program that never ends, the first survey waits until a search needs it.
@@ -123,7 +123,7 @@ impl Run<'_, '_, '_> {
             _ if self.session.checkpoint.is_some() || !settings.shard.is_whole() && !self.takes_turns() => 0,
             // Samples are as good with splits, unless a seed was chosen that finds a known bug.
             Mode::Ss | Mode::Random if passes => 0,
-            // It executes every class, so a search without splits would cost as much again.
+            // A reduced search executes every class, so a search without splits would cost as much again.
             Mode::Ses if settings.reduction != Reduction::None && passes => 0,
             // Without a bound on delays no bug gets out of reach.
             Mode::Ses if settings.max_delays.is_none() => limits::UNSPLIT_STEPS / 16,

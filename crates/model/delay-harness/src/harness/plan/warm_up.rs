@@ -29,11 +29,11 @@ pub(super) struct WarmUp {
     steps: u32,
     /// The steps after which the body has returned; 0 if it has not.
     body_steps: u32,
-    /// It does not end, and no `checkpoint` makes its states repeat.
+    /// True if the first schedule does not end, and no `checkpoint` makes its states repeat.
     pub(super) is_endless: bool,
-    /// It calls `checkpoint`.
+    /// True if the program calls `checkpoint`.
     pub(super) repeats: bool,
-    /// It was cut before the body returned.
+    /// True if the first schedule was cut before the body returned.
     pub(super) is_unreturned: bool,
     /// The test says that the body is endless, or the body waits in `pending()` or beyond the horizon.
     pub(super) is_meant: bool,

@@ -53,11 +53,11 @@ use std::{
 pub struct Pin<'a> {
     /// Where the snapshot lies.
     pub directory: &'a Path,
-    /// Its name.
+    /// The snapshot's name.
     pub name: &'a str,
     /// For people.
     pub description: &'a str,
-    /// Its contents.
+    /// The snapshot's contents.
     pub body: &'a str,
 }
 

@@ -1,4 +1,5 @@
-//! Looks for a dead end or a fair loop at the end of a staged incident. No single execution shows such a failure by itself.
+//! Looks for a dead end or a fair loop at the end of a staged incident (see `stage.rs`). No single execution shows such a failure
+//! by itself.
 
 use delay_core::live::Live;
 use delay_explorers::{

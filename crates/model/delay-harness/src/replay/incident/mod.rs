@@ -35,7 +35,7 @@ use stage::{Effects, Progress, Stage};
 use std::collections::BTreeSet;
 use variation::Variation;
 
-/// Most executions around one pin.
+/// The maximum number of executions in the search around one pin.
 pub const TRIES_MAX: u32 = 128;
 /// No execution starts after so many steps, unless there were fewer than [`TRIES_MIN`].
 const STEPS_MAX: u64 = 16_000;

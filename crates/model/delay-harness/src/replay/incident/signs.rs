@@ -13,7 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-/// Most unnamed tasks, of the pin and of the program, that are compared with each other.
+/// The maximum number of unnamed tasks, of the pin and of the program each, that are compared with each other.
 const COMPARED_MAX: usize = 32;
 
 /// The role of a task that stands for none of the pin's tasks.

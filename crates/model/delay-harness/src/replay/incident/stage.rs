@@ -1,7 +1,7 @@
-//! Runs one variation of the script.
+//! *Stages* an incident: steers one execution through one variation (`variation.rs`) of the pin's script (`script.rs`).
 //!
-//! The execution works towards its next landmark. Meanwhile stalled tasks and messages wait, and so does whatever would bring a
-//! later landmark about too early. All else runs as usual, with timers in the order of their deadlines.
+//! The execution works towards its next [`Landmark`]. Meanwhile stalled tasks and messages wait, and so does whatever would bring
+//! a later landmark about too early. All else runs as usual, with timers in the order of their deadlines.
 
 use super::{
     script::{Cue, Script, Stalled},
@@ -32,14 +32,14 @@ pub(super) type Effects = BTreeMap<(Process, u64), Sign>;
 /// How soon a choice is made. Earlier variants come first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Urgency {
-    /// It leads to the next landmark, with the same values.
+    /// The choice leads to the next landmark, with the same values.
     Exact,
-    /// It leads to the next landmark.
+    /// The choice leads to the next landmark.
     Alike,
-    /// It moves the task of the next landmark.
+    /// The choice moves the task of the next landmark.
     Towards,
     Usual,
-    /// It leads to the later landmark with this index.
+    /// The choice leads to the later landmark with this index.
     Early(usize),
 }
 

@@ -10,7 +10,7 @@ use super::{
 };
 use delay_core::random::SplitMix64;
 
-/// A cue that the execution waits for.
+/// A *landmark*: an event of the pin (a cue) that the execution waits for.
 #[derive(Clone, Copy)]
 pub(super) struct Landmark {
     /// The index of the cue.
@@ -36,7 +36,7 @@ pub(super) struct Variation {
     pub(super) tardy: u64,
     /// Of 64 choices that the script leaves open, so many are random.
     pub(super) noise: usize,
-    /// Most steps up to the last landmark.
+    /// The maximum number of steps up to the last landmark.
     pub(super) steps: u32,
     /// The steps after the last landmark for which the stalls that the pin never ends go on.
     pub(super) overhang: u32,

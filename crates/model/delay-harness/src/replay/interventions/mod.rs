@@ -29,7 +29,7 @@ pub(super) struct Intervention {
     pub(super) step: u32,
     /// The task that it concerns, or the clock, or the process that injects faults.
     pub(super) mover: Process,
-    /// It applies from this moment on.
+    /// The intervention applies from this moment on.
     after: Moment,
     /// The moment right before its step.
     begins: Moment,
@@ -89,9 +89,9 @@ pub(super) struct Move {
     op: u64,
     pub(super) fault: Option<Kind>,
     message: Option<Sent>,
-    /// Its place among the choices that agree in all other fields.
+    /// The position of this choice among those that agree in all other fields.
     nth: usize,
-    /// It is the outcome of an explicit choice.
+    /// True if the move is the outcome of an explicit choice.
     pub(super) is_outcome: bool,
 }
 

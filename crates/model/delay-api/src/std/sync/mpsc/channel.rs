@@ -1,4 +1,4 @@
-//! A blocking channel under test: a queue behind a gate whose word says who can go on.
+//! A blocking channel under test: a queue behind a gate (`std/gate.rs`) whose word says who can go on.
 
 use crate::{
     backend,
@@ -161,7 +161,7 @@ impl<T> Receiving<T> {
 
 impl<T> Drop for Receiving<T> {
     fn drop(&mut self) {
-        // It sees the queue: the destructors of the messages are its own code.
+        // The dropping thread sees the queue, because it runs the destructors of the messages.
         let Some(visit) = self.0.gate.visit("channel", Usage::Try) else { return };
         let unread = self.0.change(&visit, |state| {
             state.is_closed = true;
