@@ -25,8 +25,8 @@ pub(crate) struct CargoArgs {
     /// Explore only the ordinary tests [default if there are no `#[delay_test]`s].
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) unchanged: bool,
-    /// Like `--unchanged --deny flavor,short-io,task-panics`, but this also turns off slow-tasks, cancellation
-    /// and yields unless you deny them.
+    /// Like `--unchanged --deny risks`, but search for slow-tasks, cancellation and yields only if you also pass them to
+    /// --deny.
     #[arg(long, help_heading = None::<&str>, hide_short_help = true)]
     pub(crate) tokio: bool,
     /// Do not watch std's locks and atomics in delay tests, and share the build of `cargo test`.

@@ -35,7 +35,8 @@ pub(crate) struct SearchArgs {
     /// How the exhaustive search of a delay test skips equivalent schedules.
     #[arg(long, value_name = "NAME", value_parser = named(&Reduction::ALL, Reduction::name))]
     pub(crate) reduction: Option<Reduction>,
-    /// The most delays in one schedule. The samples of a delay test may have more, and a failure there is a RISK.
+    /// The maximum number of delays in one schedule. The samples of a delay test may have more. By default, their failure
+    /// is a FAIL if it has at most N deviations, such as stalls and faults, and a RISK otherwise.
     ///
     /// For unchanged tests the default is 3, although a long test also gets schedules with many more. With 1 or 2, the
     /// search tries all schedules within the limit before it samples.
@@ -44,10 +45,10 @@ pub(crate) struct SearchArgs {
     /// The seed of all random decisions [default: 0].
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// How long to search each test, such as 30s or 5m [default: 10s, plus up to 30s for the baseline and up to 10s
-    /// for random incidents].
+    /// How long to search each test, such as 30s or 5m [default: 10s, plus up to 30s for the baseline].
     ///
-    /// Without this flag, an unchanged test may end sooner, and --run-budget limits its baseline.
+    /// Without this flag, an unchanged test may end sooner, and --run-budget limits its baseline. Its random incidents get
+    /// up to 10s more, or 30s if it has nodes.
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) budget: Option<u64>,
     /// How many schedules to sample.

@@ -25,7 +25,7 @@ pub(crate) struct UnchangedArgs {
     /// Go on searching a test after a failure, and report each distinct failure once.
     #[arg(long)]
     pub(crate) all_findings: bool,
-    /// Race the HTTP requests of a test against copies of themselves, and against the test's next writing request.
+    /// Race each HTTP request of a test against its copy and the test's next write, and each write against the next read.
     #[arg(long)]
     pub(crate) race_requests: bool,
     /// Also search for data races, and for atomic orderings that are too weak. The tests get a build of their own for this.
