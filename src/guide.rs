@@ -47,6 +47,7 @@ page!(threads, "../docs/guide/threads.md");
 page!(consensus_libraries, "../docs/guide/consensus-libraries.md");
 #[cfg(any(feature = "inputs", not(doctest)))]
 page!(symbolic_inputs, "../docs/guide/symbolic-inputs.md");
+page!(builds, "../docs/guide/builds.md");
 page!(what_is_controlled, "../docs/guide/what-is-controlled.md");
 page!(results, "../docs/results.md");
 page!(glossary, "../docs/glossary.md");
