@@ -200,6 +200,19 @@ fn nothing_is_left_over() {
 }
 
 #[test]
+fn no_comment_opens_with_most() {
+    let opens_with_most = |line: &&str| {
+        let comment = line.trim_start().strip_prefix("//");
+        comment.is_some_and(|text| text.trim_start_matches(['/', '!', ' ']).starts_with("Most "))
+    };
+    let mut problems = Vec::new();
+    for source in sources() {
+        problems.extend(source.text.lines().filter(opens_with_most).map(|line| format!("{}: {line}", source.path)));
+    }
+    none(&problems, "\"Most\" can mean a maximum or a majority: write \"The maximum number of\" or \"Usually\"");
+}
+
+#[test]
 fn every_published_crate_has_the_licences() {
     // Copies, because a checkout on Windows turns a symbolic link into a file that holds its target's name.
     for package in PUBLISHED {

@@ -96,7 +96,7 @@ fn a_handle_of_another_execution_is_refused() {
 }
 
 #[test]
-fn a_checker_inside_a_test_body_is_refused() {
+fn a_checker_can_run_inside_a_test_body() {
     let report = Checker::new().check(|| async {
         Checker::new().probes(false).check(|| async {}).assert_passed();
     });

@@ -61,6 +61,10 @@ fn differences(first: &Execution) -> String {
 fn describe(plain: &Plain, first: &Execution) -> String {
     match plain {
         Plain::Passes => "it passes outside the simulator".to_owned(),
+        Plain::Fails if first.has(Fact::ReadsOwnPath) => {
+            "it fails outside the simulator too, where `current_exe` also lies deeper than under `cargo test`"
+                .to_owned()
+        }
         Plain::Fails => "it fails outside the simulator too".to_owned(),
         Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {
             "the same happens outside the simulator".to_owned()

@@ -284,7 +284,8 @@ impl Survey {
         let Self { first, requested, .. } = self;
         let is_alone = !first.has(Fact::HasOrders) && !first.has(Fact::HasTasks);
         let settings = if is_alone { requested.without(Switch::SlowTasks) } else { requested.clone() };
-        let has_timers = first.has(Fact::UsesTime) && !first.has(Fact::PausesTime);
+        let uses_time = first.has(Fact::UsesTime) || self.as_written.iter().any(|it| it.sampler.coverage().uses_time);
+        let has_timers = uses_time && !first.has(Fact::PausesTime);
         (settings.has_lateness() && has_timers).then(|| Risk::only(&Risk::LATE, &settings))
     }
 

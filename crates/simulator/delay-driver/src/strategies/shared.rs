@@ -71,6 +71,8 @@ pub(crate) struct Coverage {
     pub(crate) allows_no_delay: bool,
     /// Two lines of the workspace's code overlap.
     pub(crate) has_overlap: bool,
+    /// Some execution has slept or waited with a timeout. The default schedule need not have, if its receiver never had to wait.
+    pub(crate) uses_time: bool,
     /// The default schedule has not run to its end, so its places are unknown.
     pub(crate) lacks_default: bool,
     pub(crate) complete: Option<CompleteBound>,
@@ -234,6 +236,7 @@ impl Shared {
     pub(super) fn record(&mut self, schedule: &Schedule, execution: &Execution) {
         self.work += allowance::work(execution);
         self.coverage.has_overlap |= execution.has(Fact::Overlaps);
+        self.coverage.uses_time |= execution.has(Fact::UsesTime);
         // An accepted finding ends a sweep before the test can notice what the other delays have done.
         self.coverage.tried.extend(execution.swept.iter().filter(|_| execution.outcome != Outcome::Accepted));
         self.coverage.most_delays = self.coverage.most_delays.max(execution.resolved(schedule).deviations.len());

@@ -7,7 +7,10 @@ use super::{
 use crate::{
     devices::{fault_points::Before, incident::Call},
     history::races::Use,
-    machine::errno::{answer, errno, fail},
+    machine::{
+        errno::{answer, errno, fail},
+        frames,
+    },
     places::signatures::{Signature, flags_of_stream},
     real::{
         descriptor::{self, is_open},
@@ -140,8 +143,13 @@ struct Write<'a> {
 /// # Safety
 /// `path` is null or a C string.
 pub(super) unsafe fn own_path(sim: &mut Sim, path: *const c_char) -> *const c_char {
-    let program = sim.programs.child().filter(|_| !path.is_null() && CStr::from_ptr(path) == c"/proc/self/exe");
-    program.map_or(path, |it| it.path.as_ptr())
+    if path.is_null() || CStr::from_ptr(path) != c"/proc/self/exe" {
+        return path;
+    }
+    if sim.programs.child().is_none() && frames::site().is_direct() {
+        sim.scheduler.facts.learn(Fact::ReadsOwnPath, "");
+    }
+    sim.programs.child().map_or(path, |it| it.path.as_ptr())
 }
 
 /// Exposes the descriptors before the program looks at them through `path`, as with `/proc/self/fd`.

@@ -32,6 +32,8 @@ named! {
         ReadsMetrics = "reads-metrics",
         /// The workspace's code has itself asked for the number of processors.
         CountsProcessors = "counts-processors",
+        /// The test's own code has called `current_exe`.
+        ReadsOwnPath = "reads-own-path",
         /// Two tasks or threads were ready at once.
         HasOrders = "has-orders",
         /// The test leaves its flavor to the default.
