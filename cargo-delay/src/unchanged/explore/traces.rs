@@ -109,13 +109,14 @@ impl Session {
         schedule: &Schedule,
         execution: &Rc<Execution>,
     ) -> io::Result<Replayed> {
-        let finding = execution.failure().map(|_| Finding::new(schedule.clone(), Rc::clone(execution), ""));
-        let neighbour =
-            finding.as_ref().map(|found| self.without_accepted(|it| it.driver.passing_neighbour(found))).transpose()?;
-        let contrast = self.run_contrast(&Finding::new(schedule.clone(), Rc::clone(execution), ""))?;
+        let found = Finding::new(schedule.clone(), Rc::clone(execution), "");
+        let neighbour = match execution.failure() {
+            Some(_) => self.without_accepted(|it| it.driver.passing_neighbour(&found))?,
+            None => None,
+        };
+        let contrast = self.run_contrast(&found)?;
         let story = &self.titled_story(execution, then.violation.first())?;
-        let (now, passing) =
-            (self.trace(schedule, story), self.contrast(story, schedule, neighbour.iter().flatten().next())?);
+        let (now, passing) = (self.trace(schedule, story), self.contrast(story, schedule, neighbour.as_ref())?);
         let (outcome, mut seen) = if story.has_title(then.violation.first(), str::to_owned) {
             let trace = if (now.steps, &now.schedule) == (then.steps, &then.schedule) { then } else { &now };
             // `cargo delay show` works without notes, so an error does not matter.
