@@ -1,4 +1,4 @@
-//! What the options and the settings file come to for one test.
+//! Turns the options and the settings file into each test's settings, and into the time that all tests share.
 
 use super::settings_file::{Entry, Expect, SettingsFile};
 use crate::{

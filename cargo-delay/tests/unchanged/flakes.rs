@@ -45,10 +45,24 @@ fn a_child_calls_a_server_of_the_test() {
 
 #[test]
 fn a_child_has_the_date_of_the_test() {
-    let before = UNIX_EPOCH.elapsed().unwrap().as_secs();
-    let output = Command::new("date").arg("+%s").output().unwrap().stdout;
-    let date: u64 = String::from_utf8(output).unwrap().trim().parse().unwrap();
-    assert!((before.saturating_sub(1)..=UNIX_EPOCH.elapsed().unwrap().as_secs()).contains(&date));
+    let date = || {
+        let output = Command::new("date").arg("+%s%3N").output().unwrap().stdout;
+        Duration::from_millis(String::from_utf8(output).unwrap().trim().parse().unwrap())
+    };
+    let first = date();
+    thread::sleep(Duration::from_millis(300));
+    let second = date();
+    assert!(second - first >= Duration::from_millis(250));
+    assert!(UNIX_EPOCH.elapsed().unwrap().abs_diff(second) < Duration::from_secs(20));
+}
+
+#[test]
+fn a_child_connects_before_the_test_listens() {
+    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let script = format!("i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done; : </dev/tcp/127.0.0.1/{}", address.port());
+    let mut child = Command::new("bash").args(["-c", &script]).spawn().unwrap();
+    let _listener = TcpListener::bind(address).unwrap();
+    assert!(child.wait().unwrap().success(), "the child is too early");
 }
 
 #[test]

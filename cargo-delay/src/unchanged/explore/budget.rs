@@ -1,4 +1,4 @@
-//! Settles the limits of an unchanged test: by flag, then `DELAY_*` variable, then settings file, then default.
+//! Settles the limits of a single unchanged test: by flag, then `DELAY_*` variable, then settings file, then default.
 
 use crate::suite::job::Job;
 use delay_driver::budget::Budget;

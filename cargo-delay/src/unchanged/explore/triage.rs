@@ -38,7 +38,7 @@ const DIFFERENCES: [(Fact, &str); 9] = [
     (Fact::ReadsDate, "reads the date"),
     (Fact::MeasuresTime, "measures time"),
     (Fact::ReadsFileTimes, "may read the time of a new file"),
-    (Fact::UsesTime, "sleeps or has a timeout"),
+    (Fact::UsesTime, "uses timers"),
     (Fact::HasChildren, "starts a child process"),
     (Fact::UsesNetwork, "uses sockets"),
     (Fact::Draws, "draws random numbers"),

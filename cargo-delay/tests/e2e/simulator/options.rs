@@ -23,7 +23,7 @@ fn filtersets_and_variables_are_read_as_for_delay_tests() {
 fn a_run_shares_its_time() {
     // Each test gets its first schedule, whatever is left.
     let spent = GATE.delay(&["test", "-j1", "--run-budget", "0ms", "a_lock_spins", "passes::alone"]).ends_with(0);
-    spent.says(&["PASS", "OPEN", "1 schedule tried 0 of ", "(see --run-budget)"]);
+    spent.says(&["PASS", "OPEN", "1 schedule tried 0 of ", "--run-budget"]);
     let words =
         ["test", "-j1", "--run-budget", "1h", "--budget", "1h", "--samples", "200", "a_lock_spins", "passes::alone"];
     GATE.delay(&words).ends_with(0).says(&["passes::alone", "passes::a_lock_spins", "200 schedules"]);

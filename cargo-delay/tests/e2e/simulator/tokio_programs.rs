@@ -27,6 +27,7 @@ fn flakes_of_pipes_and_hash_orders_are_reproduced() {
         &format!("it listens on {address} beside a real child process"),
         "reads tokio's metrics, which the simulator changes",
         "panic in main: the child is gone",
+        "panic in main: the child is too early",
         "panic in main: the set has another order",
         "why: the test passes with another order of its `HashMap`s",
         "40 schedules; sequential; 40 hash seeds",

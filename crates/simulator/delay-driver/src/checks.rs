@@ -1,5 +1,6 @@
 //! Finds the checks that the user or the test has asked for, but that did not run. A table has a row for each check, which says
-//! whether the check was asked for, and how much of the check the executions have done.
+//! whether the check was asked for, and how much of the check the executions have done. A result's notes and its causes of `OPEN` are
+//! worded here.
 //!
 //! Invariant: if a requested check did no work at all, the result is `OPEN` and not `PASS`. [`Account::settle`] applies that rule to every row,
 //! and drops the claims of such a row.

@@ -57,7 +57,9 @@ impl Driver {
         let is_known = self.outside.confirmed.iter().any(|it| it.ends_like(failure, &expected_panics));
         let pace = if is_late { Pace::All } else { Pace::Sleeps };
         // The simulator notes no skipped time before the first connection, but a late task moves the date ahead there too.
-        let is_ahead = failure.has(Fact::SkipsRealTime) || is_late && failure.has(Fact::UsesServer);
+        let is_ahead = failure.has(Fact::SkipsRealTime)
+            || failure.has(Fact::SkipsTimeBeforeChild)
+            || is_late && failure.has(Fact::UsesServer);
         if limits.pace >= pace || !is_ahead || is_known {
             return Ok(None);
         }

@@ -191,7 +191,7 @@ impl Survey {
             let may_compare_dates = first.has(Fact::ReadsDate) && first.has(Fact::HasChildren);
             if fails_by_itself && may_compare_dates && !survey.requested.has(Switch::RealDate) {
                 let limits = driver.budget.limits(driver.baseline_time_left());
-                if driver.execute(&default.with(Switch::RealDate), limits)?.passes() {
+                if driver.run(&default.with(Switch::RealDate), limits)?.passes() {
                     survey.requested = survey.requested.with(Switch::RealDate);
                     continue;
                 }

@@ -36,7 +36,7 @@ use delay_formats::{
 pub(super) enum Interruption {
     Spent(Spent),
     Found(Finding),
-    /// The execution restarts too often without these splits, for example in the backlog after a stall.
+    /// The execution has restarted too often, for example in the backlog after a stall. These splits would avoid the restarts.
     Restarts(Box<Splits>),
 }
 

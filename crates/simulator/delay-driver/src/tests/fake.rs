@@ -34,6 +34,8 @@ pub(super) struct Fake {
     pub(super) outside_work: u64,
     /// What each execution shows about the test.
     pub(super) facts: Vec<Fact>,
+    /// What only the executions with a deviation show.
+    pub(super) delayed_facts: Vec<Fact>,
     /// Whether a schedule fails, given how many executions came before.
     pub(super) fails: fn(&Schedule, usize) -> bool,
     /// How a schedule with deviations at these places fails.
@@ -61,6 +63,7 @@ impl Fake {
             narration_cost: Duration::ZERO,
             outside_work: 0,
             facts,
+            delayed_facts: Vec::new(),
             fails: |_, _| false,
             symptom: |_| "panic",
             evaluates: |_| Vec::new(),
@@ -130,6 +133,7 @@ impl Runner for Fake {
         };
         let mut facts = [&self.facts[..], &[Fact::HasBody]].concat();
         facts.extend((self.dependency_places.len() < self.places as usize).then_some(Fact::Overlaps));
+        facts.extend(self.delayed_facts.iter().filter(|_| after > 0));
         let is_converted = facts.contains(&Fact::MayConvert) && !schedule.settings.has(Switch::AsWritten);
         facts.extend(is_converted.then_some(Fact::IsConverted));
         facts.extend((has_lateness && after > 0).then_some(Fact::IsLate));

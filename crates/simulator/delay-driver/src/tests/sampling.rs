@@ -2,7 +2,7 @@
 
 use super::fake::{Fake, places_of, statement};
 use crate::budget::Budget;
-use delay_formats::numbers::count;
+use delay_formats::numbers::{count, parse_milliseconds};
 use delay_sim::wire::{Explorer, Fact, Schedule, Settings, Switch};
 use std::{
     collections::{BTreeSet, HashSet},
@@ -128,11 +128,32 @@ fn a_test_passes_only_with_the_baseline_of_each_search() {
             let (statement, fake) = statement(Fake { cost: Duration::from_millis(1), ..Fake::tokio(178) }, budget);
             let has_baseline = searches.iter().all(|search| fake.delayed_places(search).len() == 178);
             assert_eq!(statement.doubts.is_empty(), has_baseline, "{milliseconds} ms: {statement:?}");
-            assert!(has_baseline || statement.summary().to_string().ends_with("(see --run-budget)"), "{statement:?}");
+            assert!(has_baseline || statement.summary().to_string().contains("--run-budget"), "{statement:?}");
             verdicts.insert(has_baseline);
         }
     }
     assert_eq!(verdicts.len(), 2);
+}
+
+#[test]
+fn the_budget_that_an_open_result_advises_is_enough() {
+    for (places, milliseconds) in [(2, 1_500), (40, 100), (178, 30), (100, 1_000)] {
+        let fake = || Fake { cost: Duration::from_millis(milliseconds), ..Fake::tokio(places) };
+        let with = |time| statement(fake(), Budget { time: Some(Duration::from_millis(time)), ..Budget::default() }).0;
+        let open = with(2_000).summary().to_string();
+        let advice = open.split_once("; try --budget ").unwrap_or_else(|| panic!("{open}")).1;
+        let again = with(parse_milliseconds(advice).unwrap());
+        assert!(again.doubts.is_empty(), "{open}: {again:?}");
+    }
+}
+
+#[test]
+fn a_timer_that_only_a_delay_reveals_gets_a_search_with_a_late_task() {
+    for has_timer in [false, true] {
+        let delayed_facts = Vec::from_iter(has_timer.then_some(Fact::UsesTime));
+        let (_, fake) = statement(Fake { delayed_facts, ..Fake::new(3) }, Budget::default());
+        assert_eq!(fake.log.iter().any(|schedule| schedule.settings.has_lateness()), has_timer);
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The calls on child processes. The workspace's executables become programs (`spawn.rs`), and all other children run for real.
 //!
-//! The rest of this file is about real children. Starting one, signalling it and waiting for it are steps.
+//! The rest of this file is about real children. Starting one, signalling it and waiting for it are steps, and a start takes a fixed
+//! virtual time.
 //!
 //! After each step that may have given a child work, the simulator waits until that child has ended or
 //! sleeps (`real/outside/`). A schedule may instead stop a new child for a while (`devices/children.rs`).
@@ -81,7 +82,7 @@ impl Sim {
         }
         counter::trap();
         self.devices.servers.add_outside_work(self.scheduler, WORK_PER_CHILD);
-        self.outside.has_new_child();
+        self.outside.has_new_child(self.scheduler);
         set_errno(errno);
         self.delivered(result)
     }

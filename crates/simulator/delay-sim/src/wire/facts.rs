@@ -210,6 +210,8 @@ named! {
         OutsideWork = "outside-work",
         /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
         SkipsRealTime = "skips-real-time",
+        /// The test has slept in virtual time between two child processes, so the second child sees less time pass than the test.
+        SkipsTimeBeforeChild = "skips-time-before-child",
         /// The race of the [`Scenario`](crate::scenario::Scenario) has begun. The text has the first and the last step of the racing
         /// calls, with a space between them.
         Raced = "raced",

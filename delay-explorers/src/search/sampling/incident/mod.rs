@@ -26,7 +26,7 @@ use mix::Mix;
 pub(crate) use mix::Waits;
 use rolling::Rolling;
 
-/// The maximum number of conditions that begin before one step.
+/// How many times an incident may try to begin a pause, a slow link or a fault before one step.
 const ATTEMPTS_MAX: u32 = 3;
 
 /// Says which choices the bound on delays still allows.

@@ -4,7 +4,7 @@
 //! child's connections there, and copies the bytes to and from a simulated client socket. Bytes move only when the children have
 //! settled, so the test sees the same steps in every execution.
 //!
-//! Invariant: a real listener is bound to a loopback address, also if the test listens on all addresses.
+//! Invariant: a real listener is bound to a loopback address, even if the test listens on all addresses.
 
 use crate::{
     devices::kernel::KernelDevice,
@@ -21,7 +21,7 @@ use std::{
 
 const READ_BYTES: usize = 64 << 10;
 
-/// How long to wait for a fixed port. Another test of the same run releases the port after each of its schedules.
+/// How long to retry when the test's hard-coded port is in use. A parallel test may hold the port, but releases it after each schedule.
 const PORT_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The real listener for one address of a simulated listener.
@@ -133,7 +133,7 @@ impl Caller {
     fn connect(kernel: &mut Kernel, real: TcpStream, to: SocketAddr) -> Option<Self> {
         real.set_nonblocking(true).and_then(|()| real.set_nodelay(true)).ok()?;
         let socket = kernel.add_socket(Socket::new(0, to.ip(), true));
-        // The call never completes at once. A refusal shows at the first read.
+        // The result is ignored, because `connect` never finishes at once. A refusal shows at the first read.
         _ = kernel.connect(socket, Endpoint::destination(0, to), Answer::Usual);
         let (to_test, to_child, child_has_ended, test_has_ended) = Default::default();
         Some(Self { real, socket, to_test, to_child, child_has_ended, test_has_ended })
@@ -146,7 +146,7 @@ impl Caller {
     }
 
     fn relay_to_test(&mut self, kernel: &mut Kernel) -> Option<bool> {
-        // The listener's backlog may be full, and a shutdown would then abort the connection attempt.
+        // The socket is not connected yet if the listener's backlog is full. The `shutdown` below would then abort the connect.
         if kernel.other_end(self.socket).is_none() {
             return Some(false);
         }

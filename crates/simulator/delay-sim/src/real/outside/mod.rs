@@ -94,6 +94,8 @@ pub(crate) struct Outside {
     pub(crate) child_start: Option<Mark>,
     /// All tasks have had to wait for a child since then.
     has_awaited_child: bool,
+    /// The clock has jumped without a real wait, after the first child or connection.
+    has_skipped_time: bool,
     /// When the execution has had its real time.
     pub(crate) deadline: Duration,
     /// The Unix sockets that the test has bound, by device and inode or by their abstract names.
@@ -372,6 +374,7 @@ impl Outside {
                 if self.activity.has_children || !self.links.is_empty() {
                     scheduler.facts.learn(Fact::SkipsRealTime, "");
                 }
+                self.has_skipped_time = true;
                 return false;
             }
             let before = real_time::now();
@@ -445,15 +448,18 @@ impl Outside {
         }
     }
 
-    /// The test has begun to listen, so a child that is running may connect before or after that.
+    /// The test has begun to listen, so a child that the test has not waited for may connect before or after that.
     pub(crate) fn has_new_listener(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+        devices.children.may_race_with_child(scheduler);
         if self.activity.has_children {
-            devices.children.may_race_with_child(scheduler);
             self.open_ports(scheduler, devices);
         }
     }
 
-    pub(crate) fn has_new_child(&mut self) {
+    pub(crate) fn has_new_child(&mut self, scheduler: &mut Scheduler) {
+        if self.has_skipped_time {
+            scheduler.facts.learn(Fact::SkipsTimeBeforeChild, "");
+        }
         (self.has_started_child, self.activity.has_children, self.silence) = (true, true, Duration::ZERO);
     }
 }
