@@ -37,7 +37,7 @@ const DIFFERENCES: [(Fact, &str); 9] = [
     (Fact::CountsProcessors, "counts the processors"),
     (Fact::ReadsDate, "reads the date"),
     (Fact::MeasuresTime, "measures time"),
-    (Fact::ReadsFileTimes, "may read the time of a new file"),
+    (Fact::ReadsFileTimes, "may read the time of a file"),
     (Fact::UsesTime, "uses timers"),
     (Fact::HasChildren, "starts a child process"),
     (Fact::UsesNetwork, "uses sockets"),

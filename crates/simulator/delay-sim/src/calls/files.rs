@@ -477,8 +477,9 @@ wrap! {
             Some(_) => resolve((directory, path)),
         });
         let result = statx::real(directory, path, flags, mask, status);
-        if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) && sim.epochs.file_times.translate(&mut *status, date) {
-            sim.scheduler.facts.learn(Fact::ReadsFileTimes, "");
+        if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) {
+            sim.epochs.file_times.translate(&mut *status, date);
+            if !sim.scheduler.is_incident && frames::site().is_direct() { sim.scheduler.facts.learn(Fact::ReadsFileTimes, ""); }
         }
         result
     }

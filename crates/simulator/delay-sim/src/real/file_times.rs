@@ -62,11 +62,10 @@ impl FileTimes {
     }
 
     /// Replaces the recent stamps in `status`. A change that was not noted, such as one by a child process, gets the present `date`.
-    /// Returns whether the file has recent stamps.
-    pub(crate) fn translate(&mut self, status: &mut libc::statx, date: u64) -> bool {
+    pub(crate) fn translate(&mut self, status: &mut libc::statx, date: u64) {
         let recent = self.start..real_date() + SECOND;
         if !recent.contains(&nanoseconds(status.stx_ctime)) {
-            return false;
+            return;
         }
         let file = (libc::makedev(status.stx_dev_major, status.stx_dev_minor), status.stx_ino);
         let (times, stamp) = (self.times(file, date), nanoseconds(status.stx_mtime));
@@ -81,6 +80,5 @@ impl FileTimes {
                 (time.tv_sec, time.tv_nsec) = ((shown / SECOND) as i64, (shown % SECOND) as u32);
             }
         }
-        true
     }
 }

@@ -26,7 +26,7 @@ named! {
         ReadsDate = "reads-date",
         /// The workspace's code has itself read the monotonic clock.
         MeasuresTime = "measures-time",
-        /// The program has read the metadata of a file that has changed during the execution.
+        /// The workspace's code has itself read the metadata of a file.
         ReadsFileTimes = "reads-file-times",
         /// The program has asked for the metrics of a tokio runtime.
         ReadsMetrics = "reads-metrics",
