@@ -51,7 +51,7 @@ const DIFFERENCES_MAX: usize = 3;
 fn differences(first: &Execution) -> String {
     let found = DIFFERENCES.iter().filter(|(fact, _)| first.has(*fact)).map(|(_, text)| *text);
     match found.take(DIFFERENCES_MAX).collect::<Vec<_>>()[..] {
-        [] => "the simulator also changes addresses, thread ids, stacks and the paths of temporary files".to_owned(),
+        [] => "the test may depend on addresses, thread ids or temporary paths, which the simulator changes".to_owned(),
         [only] => format!("the test {only}, which the simulator changes"),
         [ref others @ .., last] => format!("the test {} and {last}, which the simulator changes", others.join(", ")),
     }
@@ -62,7 +62,7 @@ fn describe(plain: &Plain, first: &Execution) -> String {
     match plain {
         Plain::Passes => "it passes outside the simulator".to_owned(),
         Plain::Fails if first.has(Fact::ReadsOwnPath) => {
-            "it fails outside the simulator too, where `current_exe` also lies deeper than under `cargo test`"
+            "it fails outside the simulator too, perhaps because `current_exe` is in another directory than under `cargo test`"
                 .to_owned()
         }
         Plain::Fails => "it fails outside the simulator too".to_owned(),

@@ -80,7 +80,8 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// The number of delays, as a report counts them. In an unchanged test, a deviation's number is a kind and not a count.
+    /// The number of delays that a report shows. In the trace of an unchanged test each deviation counts once, because its
+    /// `delays` field encodes what the deviation does.
     pub fn delays_told(&self) -> u64 {
         if self.is_unchanged() { self.schedule.len() as u64 } else { self.delays }
     }

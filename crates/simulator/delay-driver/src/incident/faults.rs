@@ -2,7 +2,7 @@
 //!
 //! Each *round* has a seed, and a narrated execution without faults to which it aligns the incident (`alignment.rs`). The round
 //! tries the best alignments, and then random changes of them. The first round has the saved seed.
-//! `crates/simulator/delay-sim/src/wire/schedule.rs` defines narrated executions.
+//! A narrated execution is one that records all its events.
 
 use super::{
     Missing, Run, Search,

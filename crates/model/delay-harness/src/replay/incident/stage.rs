@@ -36,7 +36,7 @@ enum Urgency {
     Exact,
     /// The choice leads to the next landmark.
     Alike,
-    /// The choice moves the task of the next landmark.
+    /// The choice runs the task that the next landmark belongs to, but does not reach that landmark yet.
     Towards,
     Usual,
     /// The choice leads to the later landmark with this index.

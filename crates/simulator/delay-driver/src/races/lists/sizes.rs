@@ -1,8 +1,9 @@
 //! Finds the sizes at which a call takes a new path, such as a resize or a split, and races that call.
 //!
 //! One narrated execution makes all calls of a series in turn. The *path* of a call consists of the stacks of its atomic operations.
-//! A stack is new if the latest quarter of the calls has not had it. So each doubling of a table counts, but of the splits of a
-//! tree only the first few at each depth do. `crates/simulator/delay-sim/src/wire/schedule.rs` defines narrated executions.
+//! A stack is new if the latest quarter of the calls has not had that stack. So every doubling of a hash table
+//! counts as new, while a tree's node splits count only the first few times at each depth.
+//! A narrated execution is one that records all its events.
 
 use super::{
     racer::{Depth, Racer, Reach},

@@ -24,8 +24,9 @@ const READ_BYTES: usize = 64 << 10;
 /// How long to retry when the test's hard-coded port is in use. A parallel test may hold the port, but releases it after each schedule.
 const PORT_PATIENCE: Duration = Duration::from_secs(1);
 
-/// The real listener for one address of a simulated listener.
+/// A real listening socket that passes its connections on to one of the test's simulated listeners.
 struct Port {
+    /// The index of the simulated socket.
     listener: usize,
     address: SocketAddr,
     real: TcpListener,
