@@ -20,6 +20,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// How many times in a row a schedule may run again for other real ports. The test is then `OPEN`.
+const PORT_RETRIES_MAX: u32 = 10;
+
 /// The servers of one test.
 pub(super) struct Gateway<'a> {
     job: &'a Job,
@@ -36,16 +39,30 @@ pub(super) struct Gateway<'a> {
     reached: BTreeSet<Address>,
     /// The default schedule has shown which databases the test drops.
     knows_databases: bool,
+    /// How many times the current schedule has run again for other real ports.
+    port_retries: u32,
     /// How long the test has waited for other tests.
     pub(super) waited: Duration,
 }
 
 impl<'a> Gateway<'a> {
     pub(super) fn new(job: &'a Job, file: PathBuf) -> io::Result<Self> {
-        let (access, entries, unresolved, own_data, reached, knows_databases, waited) = Default::default();
+        let (access, entries, unresolved, own_data, reached, knows_databases, port_retries, waited) =
+            Default::default();
         let locks = Locks::new(job.traces.with_file_name(".servers"));
-        let mut gateway =
-            Self { job, file, access, entries, unresolved, locks, own_data, reached, knows_databases, waited };
+        let mut gateway = Self {
+            job,
+            file,
+            access,
+            entries,
+            unresolved,
+            locks,
+            own_data,
+            reached,
+            knows_databases,
+            port_retries,
+            waited,
+        };
         for server in &job.servers {
             let addresses = match &server.address {
                 ServerAddress::Unix(path) => vec![Address::unix(path)],
@@ -116,9 +133,11 @@ impl<'a> Gateway<'a> {
             let address: Address = address.parse().map_err(io::Error::other)?;
             self.access.open.insert(address.clone(), processes_of(&address));
             self.locks.release();
-        } else if execution.end == End::WantsRealPorts {
+        } else if execution.end == End::WantsRealPorts && self.port_retries < PORT_RETRIES_MAX {
             self.access.has_real_ports = true;
+            self.port_retries += 1;
         } else {
+            self.port_retries = 0;
             self.reached.extend(self.access.open.keys().cloned());
             return Ok(false);
         }

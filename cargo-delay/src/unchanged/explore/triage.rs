@@ -152,7 +152,9 @@ impl Session {
         }
         match &first.outcome {
             // A plain run would fail for the taken port, which is no fault of the test.
-            Outcome::Unknown(why) if first.has(Fact::HasNodes) || first.end == End::PortIsTaken => {
+            Outcome::Unknown(why)
+                if first.has(Fact::HasNodes) || matches!(first.end, End::PortIsTaken | End::WantsRealPorts) =>
+            {
                 return Ok(self.inconclusive(&format!("not explored: {why}")));
             }
             // A test with nodes is written for the simulator.

@@ -86,7 +86,8 @@ impl Inbound {
                 match bind(address, if is_any_port { Duration::ZERO } else { PORT_PATIENCE }) {
                     Ok(real) => self.ports.push(Port { listener, address, real }),
                     Err(error) if error.kind() == ErrorKind::AddrInUse && is_any_port => {
-                        return Err((End::WantsRealPorts, String::new()));
+                        let why = "it listens on port 0 beside a real child process, and another process takes each port that it gets";
+                        return Err((End::WantsRealPorts, why.to_owned()));
                     }
                     Err(error) if error.kind() == ErrorKind::AddrInUse => {
                         let why = format!(
