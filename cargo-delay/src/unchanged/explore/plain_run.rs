@@ -2,6 +2,7 @@
 //!
 //! Such a run shows whether a test that passes under no schedule fails by itself, and writes the outputs of a test that was explored in a private copy.
 //! A run that is killed cannot put back a file that it has set aside. So a run that changes the user's files is given time to end.
+//! The simulator's `calls/confined.rs` limits the addresses that this run can reach.
 
 use super::{
     server::{self, Server},
