@@ -12,7 +12,7 @@
 //! | [`execution`] | runs one schedule |
 //! | [`exhaustive`], [`sampling`] | the algorithms that `mode` names |
 //! | [`liveness`] | fair loops, dead ends and hangs |
-//! | [`surveys`] | finds the splits that a program needs, and repeats a finding with them |
+//! | [`surveys`] | finds the *splits* that a program needs, which end a step before the next await, and repeats a finding with them |
 //! | [`strategies`] | the default search, in which several of these take turns |
 //! | [`budget`], [`room`], [`saved`] | limits of time and memory, and searches that go on in another process |
 

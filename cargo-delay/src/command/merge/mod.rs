@@ -1,7 +1,8 @@
-//! `cargo delay merge`: what the shards or the partitions of one run come to.
+//! `cargo delay merge`: combines the saved reports of one run's shards or partitions into one result. A *shard* runs a part of each
+//! search, and a *partition* runs some of the tests. Start with `merge` in this file.
 //!
-//! Invariants: the reports are of one run, and of all its shards, each once; nothing is claimed that not all shards together bear
-//! out; what one of them found stands, whatever the others say.
+//! Invariants: the reports come from one run, and include each of its shards exactly once. The result claims only what all shards together
+//! have covered. A failure that one shard has found counts, whatever the others report.
 
 mod partitions;
 mod parts;

@@ -1,13 +1,13 @@
-//! Builds delay tests so that std's locks and atomics can be watched.
+//! Builds delay tests with hooks, so that the search sees std's locks and atomics. Start with `prepare` and `compile` in this file.
 //!
-//! Cargo calls this program in place of rustc, which adds the flags. The build has a directory of its own.
+//! Cargo calls `cargo-delay` in place of rustc, and `cargo-delay` adds the flags for the hooks. The build has a directory of its own.
 //!
 //! LLVM's `tsan` pass turns each atomic operation into a call of a hook, and the linker does the same for each
 //! allocation. `delay-core/src/live/memory/` handles the calls, and checks that both kinds of hook are reached.
 //!
 //! Watched code is built with line tables, and without LTO or the user's remapped paths. A crate that cargo wants optimised gets
-//! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks, so it
-//! must not share instances of generic functions with other crates, as rustc does below level 2.
+//! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks, so it must not share
+//! instances of generic functions with other crates. By default, rustc shares them below optimisation level 2.
 
 mod map;
 mod passes;

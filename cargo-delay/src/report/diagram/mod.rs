@@ -1,7 +1,8 @@
-//! A trace as a space-time diagram: a lane for each task and node, a row for each event. One file a format draws it.
+//! Draws a trace as a diagram, with a lane for each task and node and a row for each event. Start with `Diagram` in this file. `text.rs`,
+//! `mermaid.rs` and `html.rs` each draw one format.
 //!
-//! Invariants: only the trace and its notes are read, and no test runs; an event whose wording is not known here is still a row with its
-//! text; no text in a diagram has control characters.
+//! Invariants: this module reads only the trace and its notes, and runs no test. An event of an unknown kind still gets a row with its
+//! text. No text in a diagram has control characters.
 
 pub(crate) mod html;
 pub(crate) mod mermaid;

@@ -1,6 +1,8 @@
-//! A run as other programs read it: JSON lines, JUnit, GitHub annotations. `docs/guide/running-in-ci.md` is their prose.
+//! Writes the results of a run for other programs, as JSON lines, JUnit XML or GitHub annotations. Start with `Export` in this file.
+//! `docs/guide/running-in-ci.md` describes the formats.
 //!
-//! Invariants: standard output holds JSON only; in no format does a search that ran out of budget look like a pass.
+//! Invariants: with `--message-format json`, standard output holds only JSON; without it, this module writes nothing there. No format
+//! shows a search that ran out of budget as a pass.
 
 mod github;
 mod json;

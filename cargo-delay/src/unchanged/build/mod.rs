@@ -1,4 +1,5 @@
-//! Builds the simulator, and the user's tests against it, in a target directory of their own.
+//! Builds the simulator, and the user's tests against it, in a target directory of their own. Start with `build` in this file, then read
+//! `rustc.rs`, which instruments the code under test, and `patch.rs`, which adds hooks to a copy of tokio.
 
 mod dep_info;
 mod executables;

@@ -1,4 +1,5 @@
-//! The process that stands in for one unchanged test. To the runner it is a delay test: it reads a request and writes events.
+//! The process that explores one unchanged test. It reads a request and writes events as a `#[delay_test]` does, so `run/` can treat both
+//! kinds of test alike. Start with `run` in this file, then read `session.rs` and `verdict.rs`.
 //!
 //! The crate `delay-driver` chooses the schedules. This module runs them in the test binary, and turns findings into reports and traces.
 

@@ -1,5 +1,6 @@
-//! Checks that concurrent calls on an object are linearizable. The model's monitor and the `History` of `delay-testkit` both use
-//! this checker. Read [`Checker`] in this file first, then `part.rs`.
+//! Checks that concurrent calls on an object are *linearizable*: each call seems to take effect at one moment between its start and its
+//! return. The model's monitor and the `History` of `delay-testkit` both use this checker. Read [`Checker`] in this file first, then
+//! `part.rs`.
 //!
 //! The checker's state is a sorted set of configurations. Each is a state of the object, with the results of the calls that
 //! have taken effect and not returned. So histories that leave the same possibilities are one state of the model.
@@ -9,8 +10,8 @@
 //!
 //! Source: Wing and Gong, "Testing and verifying concurrent objects" (1993), with the just-in-time linearization and the
 //! memoised configurations of Lowe, "Testing for linearizability" (2017), and the partition of Horn and Kroening,
-//! "Faster linearizability checking via P-compositionality" (2015). Differs from all three: they search a finished history,
-//! this goes along with one.
+//! "Faster linearizability checking via P-compositionality" (2015). All three search a finished history, while this checker follows a
+//! history as it grows.
 
 mod history;
 mod order;

@@ -1,15 +1,15 @@
-//! The file formats behind `delay::storage`: how a log and a cell are laid out on disk, and how they are read after an
-//! interrupted write. Read this file first, then `watermark.rs`, which defines the watermark.
+//! The file formats behind `delay::storage`: how a log and a cell are laid out on disk, and how they are read after an interrupted write.
+//! Read this file first, then `watermark.rs`. A log's *watermark* is the number of its bytes that are known to be synced.
 //!
-//! A log is its magic, then records: length, checksum, payload. The checksum covers the record's position, so that a record
-//! within the payload of another is never taken for one. A log is read up to the first record that is not whole. Below the
-//! watermark that is damage, and the log does not open. Above it, a crash tore the end, and the next append overwrites all of it:
-//! a disk writes unsynced pages in any order, so whole records may follow. Without a watermark, any whole record after a bad one
-//! counts as damage.
+//! A log file has a magic number and then records, each with a length, a checksum and a payload. The checksum covers the record's
+//! position, so that bytes inside a payload are never mistaken for a record. A log is read up to its first bad record. If that record is
+//! below the watermark, the log is damaged and does not open. Otherwise a crash has torn the end, and the next append overwrites the whole
+//! rest. That rest may hold whole records, because a disk writes unsynced pages in any order. Without a watermark, any whole record after
+//! a bad one counts as damage.
 //!
-//! A cell is its magic, a checksum, a payload. It is replaced as a whole, so half of one is damage.
+//! A cell file has a magic number, a checksum and a payload. The file is replaced as a whole, so an incomplete one is damaged.
 //!
-//! Invariant: what was found when a file was opened is durable, as is that there is this file.
+//! Invariant: once an existing file has been opened, both its contents and its directory entry are durable.
 
 #[cfg(test)]
 mod tests;

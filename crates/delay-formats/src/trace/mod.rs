@@ -2,8 +2,8 @@
 //! the file format (`docs/trace-format.md`) and `pin.rs` for where the files are kept.
 //!
 //! Invariants:
-//! - A trace is stable against edits of the code around it: it holds no line number, address, time or thread, only the
-//!   decisions and what happened in people's names.
+//! - A trace is stable against edits of the code around it: it holds no line number, address, time or thread. It has only the decisions,
+//!   and the events with readable names for their tasks and objects.
 //! - `parse(print(t)) == t` for every trace that keeps the invariants of its fields.
 
 mod error;

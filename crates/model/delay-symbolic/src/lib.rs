@@ -1,8 +1,9 @@
-//! Symbolic expressions over the integer inputs of a test, and the solvers that find inputs for which a condition holds. This
-//! crate knows nothing of tasks or searches.
+//! Symbolic expressions over the integer inputs of a test, and the solvers that find inputs for which a condition holds. This crate knows
+//! nothing of tasks or searches.
 //!
-//! Reading order: `op.rs` (what operations mean), `term.rs` (expressions), `path.rs` (a path condition), `query.rs` (the cache,
-//! and values nearest to zero), `solver/mod.rs`.
+//! Read `op.rs` first (what the operations mean), then `term.rs` (expressions). `path.rs` keeps the *path condition*: all that an
+//! execution has decided about its inputs so far, such as `x > 3`. `query.rs` asks a solver (`solver/mod.rs`) for inputs that satisfy such
+//! conditions, and caches the answers. Where several values would do, it picks the one that is nearest to zero.
 
 mod concrete;
 mod op;

@@ -1,11 +1,12 @@
-//! Memory that tasks share through std's locks and atomics, in a test binary that `cargo delay` has built.
+//! Lets the search see the memory that tasks share through std's locks and atomics, in a test binary that `cargo delay` has built. Read
+//! this file first, which handles the hooks, then `word.rs`.
 //!
-//! A search assumes that no word is shared, and notes who uses which in the table of races. Once two tasks race for one, the memory that
-//! is allocated at its place is *watched*: each word in it is a gate (`world/rules/shared/gate.rs`), and each use an op
-//! (`word.rs`).
+//! A search first assumes that no word of memory is shared, and notes which task uses which word (`world/assume/races.rs`). Once two tasks
+//! race for a word, all memory that is allocated at the same place in the code is *watched*. The World then keeps an object for each
+//! watched word, a *gate* (`world/rules/shared/gate.rs`), and each use of the word is an op (`word.rs`).
 //!
-//! Watching is a split. A trace lists which first uses were watched, so it holds no address. If watching makes
-//! executions differ, the search restarts without it and says so.
+//! Watching is one kind of split (`world/assume/splits.rs`). A trace lists which first uses of words were watched, so it holds no address.
+//! If watching makes executions differ, the search restarts without watching and says so.
 //!
 //! An `Arc` is watched only if the program reads its count or its destructor performs an op. `delay`'s own atomics,
 //! those inside tokio's locks, and the bookkeeping of a few crates are left out.
@@ -14,7 +15,7 @@
 //! destructor of the user's, before its next lock or atomic, and poisons nothing. A destructor that runs while its task
 //! is already unwinding cannot be stopped, and the result says so.
 //!
-//! Invariant: this code runs in a hook, and unwinds only where its caller can.
+//! Invariant: this code runs in a hook, and unwinds only where the code that called the hook can be unwound.
 
 mod caller;
 mod frames;

@@ -1,10 +1,14 @@
-//! [`Live`] owns the futures and polls them. A position is reached by re-executing its path from the start.
+//! The executor: [`Live`] owns the program's futures, and polls them one step at a time as the search chooses. Futures cannot be copied,
+//! so to return them to an earlier state, `Live` restarts the program and repeats the choices that led there, the state's *path*.
+//!
+//! Read `Live::restart` and `Live::step` in this file first, then `poll.rs` (one step) and `reexecute.rs` (repeating a path).
 //!
 //! Invariants:
-//! - A step polls its process until everything it waits for is pending again; a spawned process is polled to its
-//!   first op right after its spawner.
-//! - Exactly one op is granted per poll. If its leaf (`live/task/leaf.rs`) has a waker of its own, that is called first,
-//!   and the process is polled only if this wakes it.
+//! - A step polls its process until everything that the process waits for is pending again. A spawned process is polled up to its first op
+//!   right after the process that spawned it.
+//! - Exactly one op is *granted* per poll: the World lets that op complete, and the process's other awaited ops stay pending.
+//! - The future of an awaited op is a *leaf* (`live/task/leaf.rs`). If the granted leaf was polled with a waker other than the process's,
+//!   as inside `FuturesUnordered`, that waker is called first. The process is then polled only if that call wakes the process.
 
 mod blocked;
 mod end;

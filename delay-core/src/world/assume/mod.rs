@@ -1,5 +1,5 @@
-//! Assume, notice, begin anew. A search begins with the cheapest assumptions about the program. A rule that sees one broken refutes it,
-//! and the work that rested on it is done again without it.
+//! The assumptions that make a search cheap. A search begins with the cheapest assumptions about the program. A rule that sees one broken
+//! *refutes* it, and the work that relied on that assumption is done again. Read `Assumption` in this file first, then `splits.rs`.
 //!
 //! A program thus pays only for what it uses. The `Scope` of the refuted assumption says what starts again:
 //!

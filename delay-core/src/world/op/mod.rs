@@ -1,4 +1,5 @@
-//! All that a task can do, and what it is answered. An op that has to wait is answered [`Answer::Pending`], and is granted later.
+//! The operations, or *ops*, that a task can perform, and their answers. Read `Op` in this file first. An op that has to wait is answered
+//! [`Answer::Pending`], and completes later, when the search chooses it and the World *grants* it.
 
 mod place;
 mod shared;

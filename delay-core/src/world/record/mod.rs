@@ -1,5 +1,6 @@
-//! What is written down while ops are performed. Histories are part of the state; each of the others serves one kind of search, and
-//! costs nothing while it is off.
+//! The records that the World keeps while ops are performed. Read `history.rs` first: a task's history, which is all that the task has
+//! seen, is part of the state. Each other record, such as the journal or the undo log, serves one kind of search and costs nothing while
+//! it is off.
 
 pub mod access;
 pub mod history;

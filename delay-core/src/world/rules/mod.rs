@@ -1,8 +1,9 @@
-//! A *rule* is the state of one kind of object, with the code that applies ops to that state. Each rule has its own file, and never
-//! sees the World.
+//! A *rule* is the state of one kind of object, with the code that applies ops to that state. Each rule has its own file, and never sees
+//! the World. Read `shared/mod.rs` first, which shows a small rule in full.
 //!
-//! The rules of [`shared`] have one object each, and all look alike: a new primitive goes there. The others are the engine's own, and
-//! are lent the tables that they need.
+//! The rules in [`shared`], such as the semaphore, implement one trait, and each of their ops works on a single object. A new primitive
+//! goes there. The other rules, such as those of mailboxes, tasks and the clock, are built into the engine. They may need more than their
+//! own state, so the caller passes them references to those parts of the World.
 
 pub(super) mod clock;
 pub(super) mod faults;

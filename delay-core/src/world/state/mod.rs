@@ -1,4 +1,5 @@
-//! The tables that a state is made of, and what follows from all of them together: its choices, who is woken, its fingerprint.
+//! The tables of tasks and objects that make up a state, and what is computed from all of them together. Read `State` in this file first,
+//! then `choices.rs` (what can happen next), `wake.rs` (which tasks can run) and `fingerprint.rs` (the hash of the state).
 
 mod choices;
 pub mod fair;

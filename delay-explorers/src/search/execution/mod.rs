@@ -1,4 +1,5 @@
-//! Single executions: the choices of a state in the explorer's order, and ways to run, record and repeat a schedule.
+//! Runs, records and repeats single executions for the searches. Read `run.rs` first, which runs one schedule, then `cursor.rs`, which
+//! lists the choices of a state in the explorer's order.
 
 pub mod cursor;
 pub mod driven;

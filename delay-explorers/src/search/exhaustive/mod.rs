@@ -1,6 +1,8 @@
-//! Searches that visit states or executions systematically.
+//! Searches that visit states or executions systematically. The main one is SES, *stratified exhaustive search*: it visits all states
+//! within a bound on delays, and then raises the bound.
 //!
-//! Reading order: `turns.rs` (how SES starts, pauses and ends), `ses.rs` (strata), `worker.rs` (Figure 5 of the paper), `trail.rs`, `walk.rs`.
+//! Read `turns.rs` first (how SES starts, pauses and ends), then `ses.rs` (one bound after another) and `worker.rs` (the depth-first
+//! search of one thread, Figure 5 of the FSE 2015 paper). `trail.rs` keeps a worker's path, and `walk.rs` moves along it.
 
 mod audit;
 pub mod cache;

@@ -1,4 +1,5 @@
-//! Searches that draw executions at random.
+//! Searches that run randomly drawn executions, called *samples*. Read `random.rs` first, the simplest, then `ss.rs`, which puts a few
+//! delays at random steps. `parallel.rs` spreads the samples over threads.
 
 pub(crate) mod baselines;
 pub(crate) mod guided;

@@ -1,7 +1,10 @@
-//! A finding once more, after splits were added. The steps are others then, so it goes by what the tasks have done: each runs until it has
-//! as many events as it had at that point. Where it then has other events, the alternatives of that turn are tried.
+//! Reproduces a finding after splits were added. The splits change the steps, so the old schedule no longer fits.
 //!
-//! A long execution has too many such turns. If it has few deviations, they are first tried at the same virtual times in the new default schedule.
+//! This file follows the events of the tasks instead. For each old step, a *turn*, the tasks run until each has as many events as it had
+//! after that step. If their events differ from the old ones, the other alternatives of that turn are tried.
+//!
+//! A long execution has too many such turns. So if the finding has few deviations, those deviations are first tried at the same virtual
+//! times in the new default schedule.
 
 use super::{script, script::Cue};
 use crate::{

@@ -1,4 +1,7 @@
-//! A few executions at random that tell a search what to assume. They are bounded by counts, so they are the same on every machine.
+//! Runs a few random executions to learn about a program. A *survey* (see `mod.rs`) finds the splits that the program needs or must not
+//! get. Other functions check that the program is deterministic, or look for a failure, at random or near a failing path.
+//!
+//! The executions are limited by counts, so they are the same on every machine unless the time budget runs out first.
 
 use crate::{
     any::AnyExplorer,

@@ -1,4 +1,5 @@
-//! An execution as a list of who moves. It can be followed with other splits, which a list of deviations cannot.
+//! Writes an execution down as a list of steps, each with the process that moves and its choice. `retrace.rs` can follow such a list after
+//! splits were added. A list of deviations would not do, because it refers to steps by number, and splits change those numbers.
 
 use crate::search::execution::driven::{Driven, Position, first_move};
 use delay_core::{

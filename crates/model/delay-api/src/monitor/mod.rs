@@ -1,12 +1,13 @@
 //! Monitors: state machines that check the events that tasks announce, and so specify what a program must and must not do.
 //!
-//! In a test [`register`] hands monitors to the execution. In production they hear nothing unless a [`Watch`] is installed, and what is
-//! announced can be recorded (`record/`). As long as nobody listens an announcement is one relaxed load.
+//! In a test, [`register`] adds monitors to the execution. In production, monitors get no events unless a [`Watch`] is installed, and
+//! announced events can also be recorded (`record/`). While nothing listens, an announcement costs one relaxed load.
 //!
-//! The word that [`announce`] loads has one bit each for controlled executions, watches and recording. The first bit is
-//! never cleared, so a test process pays for a thread-local lookup and a deployed process does not.
+//! The word that [`announce`] loads has one bit each for controlled executions, watches and recording. The first bit is never cleared, so
+//! a test process pays for a thread-local lookup and a deployed process does not.
 //!
-//! Source: the spec machines of P, "Compositional programming and testing of dynamic distributed systems" (OOPSLA 2018).
+//! Source: the specification machines of the programming language P, in "Compositional programming and testing of dynamic distributed
+//! systems" (OOPSLA 2018).
 
 // Read this file first, then `controlled.rs` for monitors in a test and `installed.rs` for monitors in production.
 

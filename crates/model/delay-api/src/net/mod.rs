@@ -1,11 +1,11 @@
 //! A network of named endpoints that send each other messages.
 //!
-//! A network's [`Delivery`] says in which order messages may arrive. Inside a controlled execution every order it
-//! allows is explored; outside one, messages are routed within the process over tokio channels, in order of sending,
-//! which each discipline allows. With the feature `tcp` a network can also reach from one process to others: `cluster`.
+//! A network's [`Delivery`] says in which order messages may arrive. Inside a controlled execution, the search explores every order that
+//! it allows. Outside one, messages travel over tokio channels within the process and arrive in the order of sending, which every
+//! `Delivery` allows. With the feature `tcp`, the module `cluster` extends a network to other processes.
 //!
-//! Invariant: a name has one mailbox for as long as its network lives. It is made when the name is first asked for, so
-//! a message sent before the endpoint is bound waits there.
+//! Invariant: a name has one mailbox for as long as its network lives. The mailbox is made when the name is first used, so a message that
+//! is sent before the endpoint is bound waits there.
 
 // Read this file first, then `controlled.rs` for a network in a test and `outlet.rs` for a network on tokio.
 

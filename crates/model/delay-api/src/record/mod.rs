@@ -1,10 +1,10 @@
 //! Records the events and messages of a production run, in one file per process, so that monitors can check them later.
 //!
-//! A [`Vocabulary`] gives the types of events and messages names that last. [`start`] records them; [`check`] reads the
-//! files of all processes of a run, merges them by their clocks and tells the monitors of an [`Observer`].
+//! A [`Vocabulary`] gives stable names to the types of events and messages, and [`start`] begins to record them. [`check`] reads the files
+//! of all processes of a run, merges them by their clocks, and passes the events to the monitors of an [`Observer`].
 //! `docs/recording-format.md` has an example of a file.
 //!
-//! Source: PObserve of P, which checks the logs of services against specifications.
+//! Source: PObserve, a tool of the programming language P, which checks the logs of services against specifications.
 //!
 //! Invariant: inside a controlled execution nothing is recorded.
 //!

@@ -1,29 +1,29 @@
 //! Storage that survives the crash of a node. A *store* is a cell, which holds one value, or a log, which is appended to.
 //!
-//! What is written may be lost in a crash until it was synced. A store is opened by its name: the same name on the same node, also
-//! after it has started again, is the same store. Every operation is a scheduling point, so that a crash can come between any two.
+//! A crash may lose any write that has not been synced. A store is opened by name, and the same name on the same node gives the same
+//! store, even after a restart. Every operation is a scheduling point, so that a crash can come between any two.
 //!
 //! A report shows stored values by their `Serialize`, unless the store has a [`Payload`] that shows them by `Debug`. A trace holds
 //! the values only with such a payload.
 //!
-//! Outside a controlled execution a store is one of the operating system's process, for each node and name. It lives in memory,
-//! unless [`keep_in`] names a directory: then what was synced survives the process and the machine.
+//! Outside a controlled execution, the process has one store for each node and name. A store lives only in memory unless [`keep_in`] names
+//! a directory. In that case, synced data survives a crash of the process or the machine.
 //!
 //! # On disk
 //!
-//! A store is read from its file when it is first opened in a process, by the thread that opens it, and stays in memory. A write is in
-//! memory when its future completes. Records of a log go to the operating system soon after; a cell is written by its sync.
-//! [`Log::sync`] and [`Cell::sync`] complete when the disk has it (`fdatasync`; for a cell: a new file, synced and renamed); other
-//! tasks go on meanwhile. A value is encoded by serde in a compact format that has no field names: to change a type is to convert
-//! the file.
+//! The thread that first opens a store reads its file, and the store then stays in memory. A write is in memory when its future completes.
+//! A log's records go to the operating system soon after, while a cell is written only when it is synced. [`Log::sync`] and [`Cell::sync`]
+//! complete once the data is on disk, and other tasks go on meanwhile. A log uses `fdatasync`, and a cell writes a new file, syncs it and
+//! renames it. Values are encoded by serde in a compact format without field names, so if you change a stored type, you must convert the
+//! file.
 //!
 //! A kill or a power loss may tear the records that were not synced. The log then ends before the first torn record, and the next
 //! append overwrites the rest; [`Log::with_torn_records`] reports this. A bad record in the synced part is damage, and the log does
 //! not open. A small file `NAME.synced` beside `NAME.log` says where that part ends.
 //!
-//! Operations return plain values, in a test and on disk. Where the disk fails they panic, with the file and what to do: `open` if the file
-//! cannot be read, is damaged or holds another type; the future of `sync` if something could not be written, now or earlier. After that no
-//! sync of this store succeeds until the process is started again.
+//! Operations return plain values instead of `Result`s, both in a test and on disk. If the disk fails, they panic with a message that
+//! names the file and says what to do. `open` panics if the file cannot be read, is damaged or holds another type. The future of `sync`
+//! panics if this or an earlier write has failed, and no later sync of that store succeeds until the process restarts.
 //!
 //! A log's file is `DIRECTORY/NODE/NAME.log`. [`keep_in`] returns an error if another process is using the directory.
 //! Nodes work as in a test, except that `node.crash()` loses no writes, because the process lives on.

@@ -1,4 +1,5 @@
-//! Linux with glibc: sees what a task does below the standard library, and gets it out of where it would stay for ever.
+//! The platform code for Linux with glibc. It intercepts a task's calls of libc (`calls.rs`) and its atomic operations (`atomics.rs`), and
+//! cuts off a call that would never return (`alarm.rs`, `signals.rs`). Read `calls.rs` first.
 
 mod alarm;
 mod atomics;

@@ -1,4 +1,5 @@
-//! The execution as its ops see it. `current.rs` puts it where they find it.
+//! `Context` is the state of the running execution that a task's ops need, including the World. Read this file first, then `current.rs`,
+//! which keeps the context in a thread-local while user code runs.
 
 mod current;
 mod polling;

@@ -1,4 +1,5 @@
-//! What an execution keeps of its symbolic inputs, and what all executions noticed of them. `solving.rs` has the part that needs a solver.
+//! The state of the running execution's symbolic inputs, and what all executions so far have shown about those inputs. Read this file
+//! first. `solving.rs` has the part that needs a solver.
 
 #[cfg(feature = "inputs")]
 mod solving;

@@ -1,4 +1,5 @@
-//! What tasks share other than mailboxes.
+//! The rules of the objects that tasks share, apart from mailboxes: semaphores and locks, `Notify`, `watch` and `broadcast` channels, and
+//! the futex-like *gates* behind std's types. Read the trait `Rule` in this file first, then `watch.rs`.
 //!
 //! # Adding a primitive
 //!

@@ -1,22 +1,25 @@
-//! SES with partial-order reduction: of executions that differ only in the order of steps that commute, one.
+//! The exhaustive search (SES, `exhaustive/ses.rs`) with *partial-order reduction*: if executions differ only in the order of independent
+//! steps, it runs just one of them. Read this file first, then `trace/mod.rs`, which finds races, and `tree.rs`, which stores states.
 //!
-//! Two executions are of one class if one becomes the other by exchanging neighbours that come to the same in either order
-//! (`world/record/access.rs` says which). Every step is looked at for earlier ones that it races with; where the other order is not visited
-//! from the state before the earlier one, a step that leads there is wanted at that state. What was begun at a state sleeps below its later
-//! siblings until a step comes in its way: so no class is executed twice.
+//! Two steps *commute* if they have the same effect in either order (`delay-core/src/world/record/access.rs` says which do). Two
+//! executions are in one *class* if swapping adjacent steps that commute turns one into the other. After each step, the search looks for
+//! earlier steps that race with it. Unless the opposite order is already covered, a step that leads to that order is marked as *wanted* at
+//! the state before the earlier step. A step that was tried at a state *sleeps* in the later branches from that state: it is skipped until
+//! a step conflicts with it. So no class is executed twice.
 //!
-//! The delay bound decides when a step is made, not whether: what would exceed it waits in the tree until the bound has risen. Leaving it
-//! out would lose classes within the bound, since the race that asks for them may only show in an execution that was left out.
+//! The delay bound only postpones a step: one that would exceed the bound waits in the tree until the bound has risen. Dropping that step
+//! would lose classes within the bound, since the race that leads to them may show only in a dropped execution.
 //!
 //! Invariants:
 //! - An exhausted search has executed every class of complete executions exactly once.
-//! - Of a bound, nothing more is promised than that what was executed has at most so many delays: a class may be represented by an
-//!   execution with more delays than another of its class.
-//! - Each alternative of a process whose step is wanted is wanted: what a process chooses, or receives, is no order.
-//! - Which execution of a class is visited depends on the explorer and the bound; how many there are does not.
+//! - A bound promises only that no execution so far has more delays. A class may be represented by an execution that has more delays than
+//!   another of its members.
+//! - If a process's step is wanted, so are all its alternatives, because what a process chooses or receives is not a matter of order.
+//! - The explorer and the bound decide which execution of a class is visited, but not how many classes there are.
 //!
-//! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017), source-DPOR
-//! with sleep sets. Differs: the delay bound above; several alternatives of one process (`trace/mod.rs`).
+//! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017),
+//! source-DPOR with sleep sets. This search adds the delay bound, and several alternatives of one process (`trace/mod.rs`). The section
+//! below uses that paper's terms *source set*, *wakeup tree* and *weak initial*.
 //!
 //! # Design
 //!

@@ -1,16 +1,19 @@
-//! Fair lassos: loops in which a monitor stays hot although nothing is put off for ever.
+//! Finds loops that a program can repeat for ever while a monitor stays hot, that is, waits for something that must eventually happen. A
+//! *lasso* is such a loop with the path that leads to it. Only *fair* loops count, which starve no task, timer or message
+//! (`delay-core/src/world/state/fair.rs`).
 //!
-//! SES writes down what it explores as a graph; at the end of each bound the graph is searched, and what is found is made
-//! concrete: the way to the loop, and twice around it, live. A lasso that is found is real however little of the graph is
-//! known; that there is none can be said of the whole graph only.
+//! The exhaustive search records the states and steps that it explores as a graph. After each bound on delays, this module looks for a
+//! lasso in the graph, and confirms it by running the program to the loop and twice around it. A lasso that is found is real even if the
+//! graph is incomplete, but only a complete graph can show that a program has none.
 //!
-//! The graph is built on demand, so that other programs do not pay for it. The search restarts with a graph when it
-//! learns that a monitor can be hot, or that the program can loop while the body waits.
+//! The graph is built on demand, so that other programs do not pay for it. The search restarts with a graph when it learns that a monitor
+//! can be hot, or that the program can loop while the body waits.
 //!
-//! Source: Emerson and Lei, "Modalities for model checking" (1987), for fairness; Desai, Qadeer and Seshia leave liveness to
-//! P, whose hot and cold states these are.
+//! Read `graph.rs` first, then `scc.rs` and `walk.rs`, which find a loop, and `stuck.rs`, which finds states from which the body cannot
+//! return. Those files work on the graph alone, while `concrete.rs` runs the program.
 //!
-//! Reading order: `graph.rs`, `scc.rs`, `walk.rs`, `stuck.rs` (pure), `concrete.rs` (live).
+//! Source: Emerson and Lei, "Modalities for model checking" (1987), for fairness. Hot and cold states come from the programming language
+//! P, to which Desai, Qadeer and Seshia leave the checking of liveness.
 
 mod concrete;
 mod graph;

@@ -1,9 +1,11 @@
-//! Algorithms that do not count delays. All but `sparse.rs` are published ones, to compare delaying explorers with.
+//! Random schedulers that do not count delays. All but `sparse.rs` are published algorithms, against which our explorers are compared.
+//! Read `scheduler.rs` first, which runs one execution, then `pct.rs` as a typical algorithm.
 //!
-//! Those decide which process moves. The explorer only serves to write a failing execution down as deviations.
+//! The published algorithms decide by themselves which process moves. They use the explorer only to write a failing execution down as
+//! deviations.
 //!
-//! The papers know threads or actors only. Here the clock and the faults are one more process each. The samplers choose uniformly
-//! among the alternatives of one process: the branches of a `select!`, the messages of an unordered mailbox, the values of a `choose`.
+//! Their papers know only threads or actors. Here the clock and the faults are one more process each. The samplers choose uniformly among
+//! the alternatives of one process: the branches of a `select!`, the messages of an unordered mailbox, the values of a `choose`.
 
 mod irs;
 mod pct;

@@ -1,7 +1,8 @@
-//! Samples that go on from the steps at which `sometimes!` conditions have held (`milestones.rs`).
+//! Random executions that continue from a step at which a `sometimes!` condition has held. Read `milestones.rs` first, which keeps those
+//! starting points.
 //!
-//! A sample runs at a natural pace with a few deviations (`pace.rs`), and is kept if it makes a further condition true. A bug behind
-//! three conditions is then found in three small steps.
+//! Each execution runs as a real cluster would, apart from a few deviations (`pace.rs`), and is kept if it makes a further condition true.
+//! A bug that needs three conditions is then found in three short stages.
 
 mod milestones;
 mod pace;

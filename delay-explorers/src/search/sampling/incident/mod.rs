@@ -1,12 +1,13 @@
-//! One random *incident*: a short stretch of an execution in which a few lasting conditions overlap.
+//! Draws one random *incident*: a short stretch of an execution in which a few lasting conditions overlap. Read this file first.
 //!
 //! A task or a whole node pauses, a link is slow, or a fault happens (`conditions.rs`). Each condition lasts for about as long as one
 //! of the program's own waits. Meanwhile all other tasks go on, and timers fire in their order once no task can run. When a
 //! condition ends, the messages and timers that have piled up are taken in any order. Each incident draws its own rates and
 //! durations (`mix.rs`). In some incidents, an outage also moves from host to host (`rolling.rs`).
 //!
-//! These refinements found the scoreboard's bugs no sooner: a latency for each message, links or timers that are slow throughout,
-//! conditions that prefer rare events or end at one, and incidents that begin at a rare step of the default schedule.
+//! The following ideas were tried and rejected, because they found the seeded bugs of our benchmark (the scoreboard in
+//! `docs/evaluation.md`) no sooner: a latency for each message; links or timers that are slow throughout; conditions that prefer rare
+//! events or end at one; and incidents that begin at a rare step of the default schedule.
 
 mod conditions;
 mod mix;

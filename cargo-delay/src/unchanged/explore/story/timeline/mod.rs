@@ -1,4 +1,5 @@
-//! Tells what the hosts of an execution have sent and written, and which faults they have met, in virtual time.
+//! The *timeline* in a report: what the hosts of an execution have sent and written, and which faults they have met, in virtual time.
+//! Start with this file, then read `rows.rs`, which makes the rows, and `ranks.rs`, which ranks them for a short report.
 
 mod contrast;
 mod differences;

@@ -1,13 +1,16 @@
-//! Networks between processes: the same protocol source that is tested, deployed.
+//! Networks between real processes, so that the protocol code that is tested can be deployed as it is.
 //!
-//! A [`Cluster`] says which node hosts which names. A node's [`Network`] delivers within the process what is sent to a name hosted here, and
-//! carries everything else to the node that hosts it, over a [`Transport`]. Each node opens one connection to each other one, for what it
-//! sends; the other way there are only heartbeats.
+//! A [`Cluster`] says which node hosts which endpoint names. A node's [`Network`] delivers a message within the process if that node hosts
+//! the receiver, and otherwise sends it to the receiver's node over a [`Transport`]. Each node opens one connection to each other node for
+//! the messages that it sends. Only heartbeats travel back on that connection.
 //!
-//! What the tests' fault model says of it: a message arrives at most once and messages of a sender to a receiver in order, so with
-//! [`Delivery::PerSender`] there is neither `duplicate` nor `reorder`. `drop`: what was on its way when a connection failed is lost, and what finds no
-//! room in the queue of a node that is not connected. `partition`: as long as two nodes do not reach each other, what is sent waits up to
-//! that bound, and arrives late, or is lost. `crash`: what was in the inboxes and queues of a process is gone with it.
+//! The faults that tests inject correspond to a deployed network as follows:
+//!
+//! - `duplicate` and `reorder` do not happen with [`Delivery::PerSender`]: a message arrives at most once, and the messages from one
+//!   sender to one receiver arrive in order.
+//! - `drop`: a message is lost if it is on its way when a connection fails, or if the queue for a disconnected node is full.
+//! - `partition`: while two nodes cannot reach each other, messages wait in that queue and arrive late, or are lost once it is full.
+//! - `crash`: the messages in a process's inboxes and queues are lost with the process.
 //!
 //! ```
 //! use delay_api::{net::{Delivery, Network, cluster::{Cluster, Limits}, transport::Tcp}};

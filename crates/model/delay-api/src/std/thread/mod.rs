@@ -1,4 +1,5 @@
-//! Mirrors [`std::thread`]. Under test a thread is a task of one poll, and each task counts as a thread of its own.
+//! Mirrors [`std::thread`]. In a test, a thread is a task whose whole closure runs within one poll, and each task counts as a thread of
+//! its own.
 
 mod loan;
 pub(crate) mod scoped;

@@ -1,7 +1,8 @@
-//! Every value to every receiver that keeps up. Mirrors `tokio::sync::broadcast`.
+//! A channel that delivers every value to every receiver that keeps up. Mirrors `tokio::sync::broadcast`.
 //!
-//! Receiving, and waiting for the receivers to be gone, are awaited ops; everything else is immediate. Invariant: the
-//! values here are those of the messages that the World keeps, and a value is dropped once no receiver can get it.
+//! A task can wait to receive, or until all receivers are gone. All other operations take effect at once.
+//!
+//! Invariant: this module holds the values of exactly those messages that the World keeps, and drops a value once no receiver can get it.
 
 use super::weak::Weak;
 use crate::{

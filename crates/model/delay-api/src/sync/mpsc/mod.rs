@@ -1,10 +1,10 @@
 //! Multi-producer, single-consumer channels. Mirrors `tokio::sync::mpsc`.
 //!
-//! A channel asks nothing of its values: neither `Debug` nor `Hash` nor `Clone`. Where they have them, the `_with`
-//! constructors take a [`Payload`], and traces show values and more states count as equal.
+//! A channel's values need not implement `Debug`, `Hash` or `Clone`. If they do, you can pass a [`Payload`] to a `_with` constructor.
+//! Traces then show the values, and the search recognises more states as equal.
 //!
-//! Invariants: sends, receives, permits and waiting for the end are awaited ops; everything without `async` in tokio
-//! is immediate. Futures and handles are `Send` and `Sync` exactly where tokio's are.
+//! Invariants: sending, receiving, reserving a permit and waiting for the channel to close are ops that can wait, while a method that is
+//! not `async` in tokio takes effect at once. Futures and handles are `Send` and `Sync` exactly where tokio's are.
 
 mod bounded;
 mod methods;

@@ -1,7 +1,7 @@
-//! The last value only, from any number of senders to any number of receivers. Mirrors `tokio::sync::watch`.
+//! A channel that keeps only the latest value, with any number of senders and receivers. Mirrors `tokio::sync::watch`.
 //!
-//! Waiting for a change, and for the receivers to be gone, are awaited ops; everything else is immediate. A borrowed
-//! value must not be kept across an await, or a sender would block the thread.
+//! A task can wait for a change, or until all receivers are gone. All other operations take effect at once. Do not keep a borrowed value
+//! across an await, or a sender would block the thread.
 
 use crate::{
     backend::{self, Side},

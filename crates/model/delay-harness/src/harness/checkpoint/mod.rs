@@ -1,4 +1,5 @@
-//! Checkpoints: a long search is saved to a file now and then, and a later run goes on from it.
+//! Saves a long search to a file now and then, so that a later run can resume it. Such a file is a *checkpoint*, and is unrelated to the
+//! function `checkpoint` that tasks call. Read this file first, then `format.rs`.
 //!
 //! A save needs memory for 8 more bytes per state (16 with `fingerprints = 128`), and for the path to each unfinished
 //! state. The file is replaced atomically, a damaged file is refused, and shards can share a directory.
@@ -7,10 +8,10 @@
 //! 4,096 samples.
 //!
 //! Invariants:
-//! - A file holds all of a checkpoint or all of the one before it; a search that was stopped or killed leaves one of the two.
-//! - A checkpoint is gone on from only by the search that it is of: the same test of the same binary, the same settings but for how far to
-//!   search, the same shard. Nothing else is guessed, and no file that is not understood is overwritten.
-//! - The program is compared twice: by its binary before anything runs, and by the states its paths come to.
+//! - Even if the search is stopped or killed, the file holds one whole checkpoint: the new one or the one before it.
+//! - Only the same search can resume a checkpoint: the same test, binary and shard, and the same settings except for the limits on how far
+//!   to search. Nothing is guessed, and a file that is not understood is never overwritten.
+//! - A changed program is detected in two ways: by its binary before anything runs, and by the states that the saved paths lead to.
 
 mod format;
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! What `#[delay_test]` expands to: replay the pins, explore, save, report, and end as libtest wants.
+//! The code that a `#[delay_test]` calls. It replays the test's pins, searches, saves and reports a failure, and then returns or panics as
+//! libtest expects. Read `run` in this file first, then `pins.rs`.
 
 mod flaky;
 mod inconclusive;

@@ -1,11 +1,13 @@
-//! Generates the scenarios of a list of operations, smallest first, and shrinks a failing one.
+//! Generates races from a test's list of operations on one value, smallest first, and shrinks a failing one. Read this file first, then
+//! `racer.rs`, which runs one scenario.
 //!
-//! The baseline is each ordered pair of calls on the new value, with every single delay, and the first pairs of `sizes.rs`. Then come
-//! the pairs from each state that one call reaches. After that four kinds of scenario take turns: pairs from deeper states, races of
-//! three calls, larger random ones with two delays, and further sizes. Two sequences of calls lead to the same state if the observers
-//! cannot tell them apart.
+//! The baseline races each ordered pair of calls on a new value, with every single delay. It also races the first pairs of `sizes.rs`,
+//! which finds the sizes at which a call takes a new path. Then come the pairs from each state that one call reaches. After that, four
+//! kinds of scenario take turns: pairs from deeper states, races of three calls, larger random races with two delays, and further sizes.
+//! Two sequences of calls count as reaching the same state if the calls that observe the value return the same after both.
 //!
-//! A wrong result may be harmless. So the pairs go on after one, and look for a failure of a higher [`Severity`].
+//! A wrong result may be harmless. So after finding one, the search goes on with the pairs, and looks for a failure of a higher
+//! [`Severity`].
 
 mod racer;
 mod ranges;

@@ -1,18 +1,20 @@
-//! The present execution as events: what happens before what, and which orders could have been others.
+//! Finds the *races* of the running execution: pairs of events that the search must also try in the opposite order. `Trace` is the list of
+//! those events with their happens-before order, and has nothing to do with a saved trace. Read `Trace::push` first, then `candidates.rs`.
 //!
-//! An event is one op of a process with the immediate ops that follow it: a step of the World is one, and one more for each receive
-//! taken inside it. What happens before an event is kept as a vector clock, a row of a flat table. All of it is a stack.
+//! An *event* is one op of a process, with the ops after it that do not wait. A step has one event, plus one for each further receive
+//! inside the step. Each event has a vector clock, which is a row of one flat table. The tables are stacks, so backtracking pops them.
 //!
-//! Two events of different processes race if they are dependent, nothing but that brings them in their order, and they could come
-//! the other way round. There is a second kind of race, between a choice a process has made and a message, say, that would have given
-//! it another alternative: they commute, but the alternative is only there if the message comes first.
+//! Two events of different processes race if their order matters, no other event forces that order, and the second could have come first.
+//! A choice also races with a later event that would have given it another alternative, such as the send of another message. Those two
+//! commute, but the alternative exists only if the send comes first.
 //!
-//! An explicit choice is made before anything else happens: its event and the one before it are one as far as order goes, and have one row.
+//! Nothing can run between an explicit choice, such as `choose`, and the event that leads to it. So both get the same vector clock.
 //!
-//! Invariant: a row has, for each process, one more than the number of its last event that happens before, 0 if none does.
+//! Invariant: an event's clock holds, for each process, 1 + the index of that process's last event that happens before it, or 0 if none
+//! does.
 //!
-//! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017).
-//! Differs: choices among messages, and free slots in mailboxes, whose order matters only by number.
+//! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017). Unlike
+//! that paper, this code handles choices among messages, and free slots in mailboxes, of which only the number matters.
 
 mod candidates;
 #[cfg(test)]
