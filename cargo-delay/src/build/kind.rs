@@ -67,7 +67,8 @@ impl BuildKind {
     /// Runs a `build` of this kind. Cargo shows no progress without a terminal, so a line now and then says that the build goes on.
     pub(crate) fn with_heartbeat<T>(self, output: &OutputArgs, build: impl FnOnce() -> T) -> T {
         let is_shown = !output.quiet && !stderr().is_terminal();
-        let say = |seconds| eprintln!("    Building: the {} build has taken {seconds} s so far", self.name());
+        let kind = self.name();
+        let say = |seconds| eprintln!("    Building: compiling with delay's hooks ({kind} build), {seconds} s so far");
         every(if is_shown { HEARTBEAT } else { Duration::MAX }, |time| say(time.as_secs()), build)
     }
 }

@@ -36,7 +36,7 @@ impl Excuse {
 
     pub fn explanation(self) -> &'static str {
         match self {
-            Self::Timeout => "the test cannot pass once one of its timeouts has expired",
+            Self::Timeout => "the search itself has made a timeout expire, and the test cannot pass after that",
             Self::NoWait => "the test does not wait for a task that is late, or for a future that was made to yield",
             Self::IoError => "the test stops at an injected I/O error",
             Self::Race => {

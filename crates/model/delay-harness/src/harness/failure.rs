@@ -125,7 +125,8 @@ fn note(Failure { story, violation, trace, .. }: &Failure) -> Option<String> {
         }
         (None, _) if story.is_timed_out => format!("a `timeout` in the body ran out; {GUARD}, and shows who waits"),
         (Some(step), _) => format!(
-            "a task is slow: time passes in step {step} although the task could run; `time = \"ordered\"` rules that out"
+            "a task is slow: time passes in step {step} although the task could run; \
+             if the program may assume that no task is that slow, add `time = \"ordered\"` to the attribute"
         ),
         (None, Violation::DeadEnd { monitor: None, .. }) if trace.delays == 0 && !story.events.iter().any(Event::is_fault) => {
             "this needs no delay: look for a sender that is never dropped, or a signal that is never sent; if the body is meant to wait for ever, set `endless = true`".to_owned()
