@@ -3,6 +3,9 @@
 //! A change that only moves or rewrites code of the engine leaves that file as it is. If a change is meant to alter what is visited, record
 //! anew and read the diff: `RECORD_COUNTS=1 cargo test --workspace --test evaluation -- --ignored counts`.
 //!
+//! The default search also samples, and each line has one seed. So any change to a sampler can turn `Found` into `States` or back, by chance.
+//! Before you call such a line a loss, count the seeds that find the bug on both commits.
+//!
 //! Invariant: each search has one thread and ends by a count, so no line depends on the machine.
 
 mod benches;
