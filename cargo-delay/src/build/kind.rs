@@ -68,7 +68,7 @@ impl BuildKind {
     pub(crate) fn with_heartbeat<T>(self, output: &OutputArgs, build: impl FnOnce() -> T) -> T {
         let is_shown = !output.quiet && !stderr().is_terminal();
         let kind = self.name();
-        let say = |seconds| eprintln!("    Building: compiling with delay's hooks ({kind} build), {seconds} s so far");
+        let say = |seconds| eprintln!("    Building: compiling the tests for delay ({kind} build), {seconds} s so far");
         every(if is_shown { HEARTBEAT } else { Duration::MAX }, |time| say(time.as_secs()), build)
     }
 }

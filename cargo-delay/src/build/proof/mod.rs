@@ -1,8 +1,9 @@
 //! Proves that a toolchain delivers each operation to an engine. An operation without its hook would turn a race into a pass.
 //!
 //! Cargo builds a small program, the *probe*, with the user's configuration and through the engine's wrapper of rustc. The probe has a
-//! copy of `probe/operations.rs` for each way in which the engine compiles code, such as with and without optimisation. Start with this
-//! file. The probe prints these lines:
+//! copy of `probe/operations.rs` for each way in which the engine compiles code, such as with and without optimisation.
+//!
+//! This file checks the probe's output, which has these lines:
 //!
 //! | line | meaning |
 //! |---|---|

@@ -1,11 +1,13 @@
-//! The file formats behind `delay::storage`: how a log and a cell are laid out on disk, and how they are read after an interrupted write.
+//! The file formats behind `delay::storage`: how a log (appended records) and a cell (one value) are laid out on disk, and how they are
+//! read after an interrupted write.
+//!
 //! Read this file first, then `watermark.rs`. A log's *watermark* is the number of its bytes that are known to be synced.
 //!
 //! A log file has a magic number and then records, each with a length, a checksum and a payload. The checksum covers the record's
 //! position, so that bytes inside a payload are never mistaken for a record. A log is read up to its first bad record. If that record is
-//! below the watermark, the log is damaged and does not open. Otherwise a crash has torn the end, and the next append overwrites the whole
-//! rest. That rest may hold whole records, because a disk writes unsynced pages in any order. Without a watermark, any whole record after
-//! a bad one counts as damage.
+//! below the watermark, the log is damaged and does not open. Otherwise a crash has torn the end, and the next append overwrites the bad
+//! record and all that follows. Intact records can follow a torn one, because a disk writes unsynced pages in any order. If the log has no
+//! watermark, an intact record after a bad one counts as damage.
 //!
 //! A cell file has a magic number, a checksum and a payload. The file is replaced as a whole, so an incomplete one is damaged.
 //!

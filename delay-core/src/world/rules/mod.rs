@@ -2,8 +2,8 @@
 //! the World. Read `shared/mod.rs` first, which shows a small rule in full.
 //!
 //! The rules in [`shared`], such as the semaphore, implement one trait, and each of their ops works on a single object. A new primitive
-//! goes there. The other rules, such as those of mailboxes, tasks and the clock, are built into the engine. They may need more than their
-//! own state, so the caller passes them references to those parts of the World.
+//! goes there. The other rules, such as those of mailboxes, tasks and the clock, are built into the engine. If such a rule needs another
+//! part of the World, its caller passes a reference to that part.
 
 pub(super) mod clock;
 pub(super) mod faults;

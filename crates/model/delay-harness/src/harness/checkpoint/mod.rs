@@ -1,5 +1,5 @@
-//! Saves a long search to a file now and then, so that a later run can resume it. Such a file is a *checkpoint*, and is unrelated to the
-//! function `checkpoint` that tasks call. Read this file first, then `format.rs`.
+//! Saves a long search to a file now and then, so that a later run can resume it. Such a file is a *checkpoint*. Read this file first,
+//! then `format.rs`. The public function `checkpoint`, which a test's tasks can call, has nothing to do with these files.
 //!
 //! A save needs memory for 8 more bytes per state (16 with `fingerprints = 128`), and for the path to each unfinished
 //! state. The file is replaced atomically, a damaged file is refused, and shards can share a directory.
