@@ -1,9 +1,8 @@
 //! What both tools run. `compare` chooses the Raft with a feature, and passes the bug and the limits on faults in variables.
 
-use crate::raft::Bug;
-
 #[cfg(feature = "openraft")]
 pub use crate::openraft::serve;
+use crate::raft::Bug;
 #[cfg(not(feature = "openraft"))]
 pub use crate::raft::serve;
 

@@ -32,13 +32,13 @@ async fn cluster() {
         std::fs::create_dir(&dir).unwrap();
         platform::sync_dir(&root).unwrap();
         if let Some(server) = option_env!("CARGO_BIN_EXE_server").filter(|_| cfg!(feature = "binaries")) {
-    Node::start(name, move || {
-        let mut child = tokio::process::Command::new(server).arg(id.to_string()).arg(&dir).spawn().unwrap();
-        async move { panic!("the server has ended: {:?}", child.wait().await) }
-    });
-    continue;
-}
-let config = Config { id, servers: servers.clone(), dir, bug, seed: 0, on_elected: on_elected.clone() };
+            Node::start(name, move || {
+                let mut child = tokio::process::Command::new(server).arg(id.to_string()).arg(&dir).spawn().unwrap();
+                async move { panic!("the server has ended: {:?}", child.wait().await) }
+            });
+            continue;
+        }
+        let config = Config { id, servers: servers.clone(), dir, bug, seed: 0, on_elected: on_elected.clone() };
         Node::start(name, move || {
             let config = Config { seed: RandomState::new().hash_one(0), ..config.clone() };
             async move { serve(platform::TcpListener::bind("0.0.0.0:7000").await.unwrap(), config).await }

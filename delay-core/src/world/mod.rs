@@ -3,11 +3,11 @@
 //!
 //! Read `op/mod.rs` first (what a task can do), then `door/mod.rs` (how an op is applied).
 //!
-//! A task changes the World only through [`World::apply`], and the search only through [`World::grant`] (the door, `door/mod.rs`). Each
-//! kind of object has one [rule](rules), which keeps its state in [cells](cell), and a cell reports each use of itself. Races, dependence,
-//! the ends of steps and wake-ups all follow from those reports. The door hands each op's object to its rule, and so knows what to save
-//! for undo, what the step has read, and which fingerprints to recompute. The door also writes each op and its answer into a journal,
-//! which learned execution applies again.
+//! A task changes the World only through [`World::apply`], and the search only through [`World::grant`]. Both are in the module `door`.
+//! Each kind of object has one [rule](rules), which keeps its state in [cells](cell), and a cell reports each use of itself. Races,
+//! dependence, the ends of steps and wake-ups all follow from those reports. `door` hands each op's object to its rule, and so knows what
+//! to save for undo, what the step has read, and which fingerprints to recompute. `door` also writes each op and its answer into a
+//! journal, which learned execution applies again.
 //!
 //! Some things are declared by hand: the `Class` of the point before an op, which traces count; how an op waits; the fingerprint of a
 //! rule that holds tasks or handles; and the guess that an op is a mover (`state/reduction.rs`), which the reports check.

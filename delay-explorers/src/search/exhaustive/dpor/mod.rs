@@ -18,8 +18,9 @@
 //! - The explorer and the bound decide which execution of a class is visited, but not how many classes there are.
 //!
 //! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017),
-//! source-DPOR with sleep sets. This search adds the delay bound, and several alternatives of one process (`trace/mod.rs`). The section
-//! below uses that paper's terms *source set*, *wakeup tree* and *weak initial*.
+//! source-DPOR with sleep sets. This search adds the delay bound, and several alternatives of one process (`trace/mod.rs`). In that
+//! paper's terms, the wanted steps of a state are its *source set*. A *wakeup tree* stores whole sequences of steps instead, and a *weak
+//! initial* of a sequence is a step that can run first without changing the sequence's class.
 //!
 //! # Design
 //!
