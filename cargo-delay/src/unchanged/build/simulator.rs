@@ -27,7 +27,7 @@ const FLAGS: [&str; 7] = [
     NO_LINTS,
     FRAME_POINTERS,
     FAST_THREAD_LOCALS,
-    "-Copt-level=3",
+    "-Copt-level=2",
     "-Cpanic=abort",
     "-Cdebug-assertions=no",
     "-Coverflow-checks=no",
@@ -41,7 +41,7 @@ package = { name = "delay-sim", version = "0.0.0", edition = "2024" }
 lib = { path = "sources/lib.rs", crate-type = ["cdylib"] }
 features = { default = ["simulator"], simulator = [] }
 dependencies.libc = "0.2.150"
-profile.release = { panic = "abort", codegen-units = 1, lto = true }
+profile.release = { panic = "abort", codegen-units = 1 }
 [workspace]
 "#;
 
