@@ -1,6 +1,6 @@
 //! All that the simulator keeps so that the traces and pins of earlier releases still show their failures.
 //!
-//! A new search follows every [`Rule`]. A saved trace follows only the rules of its revision. Revisions 1, 3, 4, 5 and 6 were released.
+//! A new search follows every [`Rule`]. A saved trace follows only the rules of its revision. Revisions 1 and 3 to 7 belong to releases.
 //!
 //! Replaying an old trace under the present rules would not do, for two reasons.
 //!

@@ -135,6 +135,12 @@ impl Inodes {
         })
     }
 
+    /// Once a file has been emptied, ext4 writes it to the real disk at its next `close` (`auto_da_alloc`), and removing the file then
+    /// waits for that write. Closing the file while it is still empty leaves nothing to write.
+    pub(super) fn cancel_flush_on_close(&self, file: Inode) {
+        drop(File::open(self.path(file)));
+    }
+
     /// Files may have changed in a way that was not recorded.
     pub(super) fn forget_contents(&mut self) {
         self.contents.clear();

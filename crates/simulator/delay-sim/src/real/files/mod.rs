@@ -244,7 +244,13 @@ impl Files {
                 Change::Write(Some(written)) if is_private && result >= 0 => {
                     after.write(bytes.start, &written[..result as usize]);
                 }
-                Change::Truncation(_) if is_private && result >= 0 => after.truncate(bytes.start),
+                Change::Truncation(_) if is_private && result >= 0 => {
+                    after.truncate(bytes.start);
+                    // Any `close` releases the process's `F_SETLK` locks on the file.
+                    if after.length == 0 && kernel.descriptors.iter().all(|(_, it)| it.process_locker.is_none()) {
+                        inodes.cancel_flush_on_close(file);
+                    }
+                }
                 _ => {
                     inodes.forget_contents();
                     after = inodes.image(file, bytes)?;
