@@ -85,6 +85,8 @@ fn handle_signal() {
     unsafe {
         libc::signal(libc::SIGTERM, handle as *const () as usize);
         libc::signal(libc::SIGINT, libc::SIG_IGN);
+        // Under `nohup`, the process would inherit an ignored `SIGHUP`.
+        libc::signal(libc::SIGHUP, libc::SIG_DFL);
     }
     println!("ready");
     loop {
