@@ -3,11 +3,13 @@
 //!
 //! Read `op/mod.rs` first (what a task can do), then `door/mod.rs` (how an op is applied).
 //!
-//! A task changes the World only through [`World::apply`], and the search only through [`World::grant`]. Both are in the module `door`.
-//! Each kind of object has one [rule](rules), which keeps its state in [cells](cell), and a cell reports each use of itself. Races,
-//! dependence, the ends of steps and wake-ups all follow from those reports. `door` hands each op's object to its rule, and so knows what
-//! to save for undo, what the step has read, and which fingerprints to recompute. `door` also writes each op and its answer into a
-//! journal, which learned execution applies again.
+//! Only two methods change the World: a task calls [`World::apply`], and the search calls [`World::grant`]. Both are in the module `door`.
+//!
+//! Each kind of object, such as a mutex, has one [rule](rules): the code that implements its ops. A rule keeps its state in [cells](cell),
+//! which report each read and write. From those reports the engine derives which steps race, where a step ends and which tasks wake up.
+//!
+//! Because every op passes through `door`, that module knows what to save for undo, what a step has read, and which fingerprints to
+//! recompute. `door` also logs each op and its result. With that log, the search can repeat a known step without polling the task.
 //!
 //! Some things are declared by hand: the `Class` of the point before an op, which traces count; how an op waits; the fingerprint of a
 //! rule that holds tasks or handles; and the guess that an op is a mover (`state/reduction.rs`), which the reports check.

@@ -27,6 +27,7 @@ const FLAGS: [&str; 7] = [
     NO_LINTS,
     FRAME_POINTERS,
     FAST_THREAD_LOCALS,
+    // Level 3 and LTO make the first build longer, without a measurable gain in speed.
     "-Copt-level=2",
     "-Cpanic=abort",
     "-Cdebug-assertions=no",

@@ -18,9 +18,12 @@
 //! - The explorer and the bound decide which execution of a class is visited, but not how many classes there are.
 //!
 //! Source: Abdulla, Aronis, Jonsson, Sagonas, "Source sets: a foundation for optimal dynamic partial order reduction" (JACM 2017),
-//! source-DPOR with sleep sets. This search adds the delay bound, and several alternatives of one process (`trace/mod.rs`). In that
-//! paper's terms, the wanted steps of a state are its *source set*. A *wakeup tree* stores whole sequences of steps instead, and a *weak
-//! initial* of a sequence is a step that can run first without changing the sequence's class.
+//! source-DPOR with sleep sets. This search adds the delay bound, and several alternatives of one process (`trace/mod.rs`).
+//!
+//! The section below uses three terms from that paper:
+//! - A *source set* is the set of steps that the search must try from a state.
+//! - A *wakeup tree* is an alternative to a source set, and stores whole sequences of steps to try.
+//! - A *weak initial* of a sequence of steps is a step that could run before them all without reversing two dependent steps.
 //!
 //! # Design
 //!

@@ -135,8 +135,10 @@ impl Inodes {
         })
     }
 
-    /// Once a file has been emptied, ext4 writes it to the real disk at its next `close` (`auto_da_alloc`), and removing the file then
-    /// waits for that write. Closing the file while it is still empty leaves nothing to write.
+    /// Opens and closes a `file` that was just truncated to zero bytes, which saves a slow write to the real disk.
+    ///
+    /// After such a truncation, ext4 flushes the file at its next `close` (`auto_da_alloc`), and deleting the file waits for the flush.
+    /// This `close` comes while there is nothing to flush.
     pub(super) fn cancel_flush_on_close(&self, file: Inode) {
         drop(File::open(self.path(file)));
     }

@@ -246,7 +246,7 @@ impl Files {
                 }
                 Change::Truncation(_) if is_private && result >= 0 => {
                     after.truncate(bytes.start);
-                    // Any `close` releases the process's `F_SETLK` locks on the file.
+                    // `cancel_flush_on_close` closes the file, which would release the program's `F_SETLK` locks on that file.
                     if after.length == 0 && kernel.descriptors.iter().all(|(_, it)| it.process_locker.is_none()) {
                         inodes.cancel_flush_on_close(file);
                     }
