@@ -3,6 +3,7 @@
 use std::{
     env, fs,
     io::{self, Write as _},
+    os::fd::AsRawFd as _,
     panic,
     sync::{Arc, Mutex},
     time::{Duration, SystemTime},
@@ -195,6 +196,21 @@ mod right {
         b.restart();
         relay.heal(&b);
         assert_eq!(reached().await, [0, 1]);
+    }
+
+    #[tokio::test]
+    async fn a_truncation_keeps_a_record_lock() {
+        let lock_after_truncation = || async {
+            let mut file = tempfile::NamedTempFile::new().unwrap();
+            file.write_all(b"entry").unwrap();
+            let mut whole = libc::flock { l_type: libc::F_WRLCK as i16, ..unsafe { std::mem::zeroed() } };
+            assert_eq!(unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETLK, &raw const whole) }, 0);
+            file.as_file().set_len(0).unwrap();
+            // Unlike `F_GETLK`, this command also reports the locks of the calling process.
+            assert_eq!(unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_GETLK, &raw mut whole) }, 0);
+            i32::from(whole.l_type)
+        };
+        assert_eq!(on_node("store", lock_after_truncation).await, libc::F_WRLCK);
     }
 }
 

@@ -28,7 +28,7 @@ fn a_partition_in_an_older_trace_keeps_its_meaning() {
 
 #[test]
 fn nodes_get_the_environment_that_their_test_states() {
-    explore("100", "nodes::right also_runs_plainly --without risks").ends_with(0).says(&["9 passed"]);
+    explore("100", "nodes::right also_runs_plainly --without risks").ends_with(0).says(&["10 passed"]);
     explore("1", "that_no_node_gets").says(&["`drift` applied nowhere", "`--server database`", "2 inconclusive"]);
     let findings = explore("200", "nodes::wrong --without slow-tasks,cancellation").ends_with(100).stderr;
     for text in [
