@@ -5,6 +5,7 @@
 //! execution has decided about its inputs so far, such as `x > 3`. `query.rs` asks a solver (`solver/mod.rs`) for inputs that satisfy such
 //! conditions, and caches the answers. Where several values would do, it picks the one that is nearest to zero.
 
+#[cfg(feature = "solver")]
 mod concrete;
 mod op;
 #[cfg(feature = "solver")]
