@@ -1,11 +1,12 @@
-//! The command `cargo delay`. It builds test binaries, finds the tests and observers in them, runs each in a process of its own,
-//! and reports the results. Start with `command/test.rs`, which is `cargo delay test`.
+//! The command `cargo delay`. It builds test binaries, finds the tests in them, runs each in a process of its own, and reports
+//! the results. Start with `command/test.rs`, which is `cargo delay test`. `docs/glossary.md` defines the project's terms.
 //!
 //! The folders are layers, which `ARCHITECTURE.md` lists, and no module imports one that imports it (`tests/tidy/cycles.rs`).
-//! A run passes through `cli`, `build` (with `model` or `unchanged`), `suite`, `run`, `report` and `exit`, in that order.
+//! A run passes through `cli`, `build`, `suite`, `run`, `report` and `exit`, in that order. `model` builds the `#[delay_test]`s,
+//! and `unchanged` builds and explores ordinary tests.
 //!
-//! Invariants: only `unchanged` explores, replays or judges a test. A delay test does all that itself, and the command starts the
-//! test and shows its events (`docs/design/protocol.md`). Text for people goes to standard error. Output that the user asked
+//! Invariants: only `unchanged` explores, replays or judges a test. A `#[delay_test]` does all that itself, and the command starts
+//! the test and shows its events (`docs/design/protocol.md`). Text for people goes to standard error. Output that the user asked
 //! for, such as a list or help, goes to standard output.
 
 mod build;

@@ -1,4 +1,4 @@
-//! The settings file: the servers of unchanged tests, and what holds for the tests that a filter chooses.
+//! The settings file `.config/delay.toml`: the servers of unchanged tests, and the settings of the tests that a filter chooses.
 
 use crate::{
     build::{instrument, workspace::Workspace},

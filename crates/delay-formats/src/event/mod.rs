@@ -1,6 +1,8 @@
-//! The event that both engines produce, and that reports, diagrams and traces are made from. Read this file first, then `action.rs`.
+//! An *event* is one thing that happened in an execution, such as a send or a crash. The model and the simulator both produce
+//! events, and reports, diagrams and traces are made from them. Read this file first, then `action.rs`.
 //!
-//! Causes and pins are found from the fields of an event. `wording.rs` makes its sentence, and only `trace/events.rs` reads one.
+//! Code that analyses an event uses its fields, and not its printed sentence. `../wording.rs` makes that sentence, and only
+//! `../trace/events.rs` parses sentences, to open a saved trace.
 
 mod action;
 mod verb;

@@ -1,4 +1,4 @@
-//! Threads: their start, their end and their sleeps.
+//! Threads: their start, their end and their sleeps. A test may keep up to `THREADS_MAX` (`wire/end.rs`) alive at once.
 
 use crate::{
     history::BODY,

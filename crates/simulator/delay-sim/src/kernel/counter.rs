@@ -1,4 +1,4 @@
-//! eventfd, with which a runtime wakes its I/O driver.
+//! The counter of a simulated eventfd, with which a runtime wakes its I/O driver. `calls/descriptors.rs` handles its flags.
 
 use super::{Kernel, Object};
 

@@ -1,11 +1,11 @@
 //! Lets the simulated threads take turns. The running thread gets all state of the execution as a [`Sim`], and passes the turn on
-//! where it takes a step or blocks. Start with `Sim` in this file, and then read `steps.rs`.
+//! where it blocks or lets the schedule choose another thread. Start with `Sim` in this file, and then read `steps.rs`.
 //!
 //! # Why the state needs no lock
-//! Simulated threads run one at a time, and a gate orders each turn after the one before (`machine/gates.rs`). The thread that has
-//! the turn reaches the state through its [`Sim`]. It uses one at a time, because [`Sim::enter`] takes the gate out of a thread-local
-//! until the thread returns to the program. So a call of libc from the simulator, or from a signal handler that has interrupted the
-//! simulator, finds no gate and is passed on.
+//! Simulated threads run one at a time. Each waits for its turn at its own *gate*, which orders that turn after the one before
+//! (`machine/gates.rs`). The thread that has the turn reaches the state through its [`Sim`]. A thread never has two `Sim`s,
+//! because [`Sim::enter`] takes the gate out of a thread-local until the thread returns to the program. So a call of libc from
+//! the simulator, or from a signal handler that has interrupted the simulator, finds no gate and goes to the real libc.
 //!
 //! Other code uses the state only during [`Sim::switch`] and [`Sim::as_program`]. Both take `&mut self`, so the compiler rules out
 //! any borrow of the state across them, and both derive the references of the `Sim` anew before they return.

@@ -1,7 +1,12 @@
-//! One search from start to end: a warm-up, the search that the settings ask for, and the closing checks.
+//! One search from start to end: a first execution, the search that the settings ask for, and last checks with random executions.
 //!
-//! Reading order: this file, `warm_up.rs` (the facts that decide which strategies run), `refine.rs` (what follows when a search
-//! refutes an assumption), `risk.rs`, `closing.rs`. The strategies and their scheduler are in `delay_explorers::search::strategies`.
+//! Read this file first. The strategies and their scheduler are in `delay_explorers::search::strategies`.
+//!
+//! - `explore.rs` starts a search and completes its report. `pin.rs` does the same for a trace that the user has committed.
+//! - `warm_up.rs` runs the first execution, which decides which strategies run.
+//! - `refine.rs` restarts a search when the program breaks an assumption that made the search cheap, such as that it reads no clock.
+//! - `risk.rs` judges a failure that needs more than `max_delays` delays.
+//! - `closing.rs` has the checks that follow a search without a finding.
 
 mod closing;
 mod explore;

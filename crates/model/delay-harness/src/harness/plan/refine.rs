@@ -1,4 +1,5 @@
-//! Assume, notice, begin anew: a search has the cheapest assumptions first, until it has broken none of its own.
+//! Restarts a search when the program breaks one of its assumptions. A search begins with the cheapest assumptions, which
+//! `delay-core/src/world/assume/mod.rs` lists, and ends only once it has broken none of those that remain.
 //!
 //! An exhaustive search continues without the splits (`delay-core/src/world/assume/splits.rs`) that it lacks for two million
 //! steps, or for a sixteenth of that without `max_delays`. A bug usually needs no splits, and its schedule then stays short.

@@ -1,12 +1,13 @@
-//! Connections to real servers, and the order in which the servers get their requests.
+//! Connections to real servers, and the order in which the servers get their requests. Read this file first. `senders.rs` finds
+//! the code that sent a request, and `data.rs` and `created.rs` track the databases that a test uses.
 //!
 //! The program's socket is a simulated one, whose other end is a *relay* that belongs to the simulator. A *request* is whatever the
 //! program writes to one connection until all its tasks wait. Requests then go to their servers one at a time, in the order in
 //! which they began, and the tasks run after each answer. That needs no knowledge of the protocol.
 //!
-//! The schedule may hold back a request or its answer until the others wait, as a slow network would. That stops no thread, so it
-//! also reorders the tasks of `current_thread` and the futures of a `join!`. Such a deviation is offered only if something else
-//! could have run in the meantime.
+//! The schedule may hold back a request or its answer until all other tasks wait, as a slow network would. That stops no thread,
+//! so it also reorders the tasks of `current_thread` and the futures of a `join!`. The search gets this choice only if something
+//! else could have run in the meantime.
 
 mod created;
 mod data;

@@ -1,4 +1,5 @@
-//! Mirrors [`std::sync::mpsc`]. A channel is controlled if it is made inside a controlled execution.
+//! Mirrors [`std::sync::mpsc`]. If a task or thread of a `#[delay_test]` makes the channel, the search controls the order of its
+//! sends and receives. A channel that is made anywhere else is std's own.
 
 mod channel;
 
