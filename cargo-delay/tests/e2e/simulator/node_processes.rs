@@ -16,6 +16,7 @@ fn nodes_exit_panic_and_restart_as_processes_do() {
         "",
         "\nfutures-timer = '3'\nlog = '0.4'\ntracing = { version = '0.1', default-features = false }",
     );
+    project.fetch();
     project.write("src/bin/server.rs", include_str!("../../unchanged/node_processes/main.rs"));
     project.write("tests/all.rs", include_str!("../../unchanged/node_processes/tests.rs"));
     let (_, chapter) = include_str!("../../../../docs/guide/crashes.md").split_once("## Start real binaries").unwrap();

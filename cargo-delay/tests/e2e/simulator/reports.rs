@@ -15,7 +15,7 @@ static TOLD: LazyLock<Project> = LazyLock::new(|| {
     let project = package("told", "version = '1'", "");
     project.write("Cargo.toml", &project.read("Cargo.toml").replace("libc = ", "futures-channel = '0.3'\nlibc = "));
     project.write(FILE, SOURCE);
-    assert!(project.in_place(env!("CARGO")).args(["fetch", "--quiet"]).status().unwrap().success());
+    project.fetch();
     project
 });
 

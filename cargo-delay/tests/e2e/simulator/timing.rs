@@ -48,7 +48,7 @@ fn a_wake_up_meets_a_wait_that_backs_out() {
             assert!(!lock.is_locked());
         }";
     let project = Project::without_delay("backing", source, "parking_lot = '=0.12.3'");
-    assert!(project.in_place(env!("CARGO")).args(["fetch", "--quiet"]).status().unwrap().success());
+    project.fetch();
     explore(&project, "--deny slow-tasks").ends_with(100).says(&["thread 1 is", "ms late"]);
 }
 

@@ -108,6 +108,15 @@ impl Project {
         listed["tests"][0]["binary-path"].as_str().unwrap().replace("TARGET", &TARGET.to_string_lossy()).into()
     }
 
+    /// Downloads the package's dependencies. The tests build offline, so a package needs this call if it depends on a crate
+    /// that is not in the workspace's `Cargo.lock`.
+    #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+    pub(crate) fn fetch(&self) {
+        let mut command = self.in_place(env!("CARGO"));
+        command.args(["fetch", "--quiet"]);
+        self.outcome(command).ends_with(0);
+    }
+
     /// Where the test `name` saves its trace.
     pub(crate) fn trace(package: &str, name: &str) -> PathBuf {
         TARGET.join("delay").join(package).join(format!("{name}.trace"))
