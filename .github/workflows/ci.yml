@@ -14,7 +14,7 @@ concurrency:
 
 env:
   # The oldest supported version. Snapshots of compiler errors and clippy's lints depend on it.
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 defaults:
   run:

@@ -184,7 +184,7 @@ fn side_by_side<T>(
         Lanes::Threads(count) => (count, (0, *budget.room())),
         Lanes::Processes(count) => (0, budget.room().for_copies(count)),
     };
-    let encoded = |number| postcard::to_allocvec(&lane(number, &budget.within(room))).unwrap_or_default();
+    let encoded = |number| postcard::to_vec(&lane(number, &budget.within(room))).unwrap_or_default();
     #[expect(unsafe_code, reason = "its argument is beside it")]
     // SAFETY: a lane builds its own executions, and the threads of this search start only below. That the program shares no
     // unprotected memory with other threads of the process is an assumption, which `docs/limits.md` states.

@@ -183,8 +183,7 @@ impl Disk {
 #[track_caller]
 fn encode<T: Stored>(value: &T, disk: &Disk) -> Vec<u8> {
     let (path, name) = (disk.path.display(), type_name::<T>());
-    let encoded =
-        postcard::to_allocvec(value).unwrap_or_else(|error| panic!("{path}: a {name} has no encoding: {error}"));
+    let encoded = postcard::to_vec(value).unwrap_or_else(|error| panic!("{path}: a {name} has no encoding: {error}"));
     assert!(
         encoded.len() <= STORED_BYTES_MAX,
         "{path}: a {name} of more than {STORED_BYTES_MAX} bytes is too large to store"

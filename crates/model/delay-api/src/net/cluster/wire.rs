@@ -7,7 +7,7 @@
 use crate::net::Unsent;
 use delay_formats::recording::clock;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use std::{fmt, io, time::Duration};
+use std::{convert::Infallible, fmt, io, time::Duration};
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
     time::timeout,
@@ -75,6 +75,8 @@ pub(super) enum Header<'a> {
     },
 }
 
+type DecodeError = postcard::DeserializerError<postcard::UnexpectedEnd, Infallible>;
+
 /// Why a connection ended.
 #[derive(Debug)]
 pub(super) enum Ended {
@@ -90,7 +92,7 @@ pub(super) enum Ended {
         bytes: usize,
         bytes_max: usize,
     },
-    Malformed(postcard::Error),
+    Malformed(DecodeError),
     /// A frame that has no place here.
     Unexpected,
     /// The other side speaks something else.
@@ -162,8 +164,8 @@ impl From<io::Error> for Ended {
     }
 }
 
-impl From<postcard::Error> for Ended {
-    fn from(error: postcard::Error) -> Self {
+impl From<DecodeError> for Ended {
+    fn from(error: DecodeError) -> Self {
         Self::Malformed(error)
     }
 }
@@ -270,7 +272,7 @@ impl<W: AsyncWrite + Unpin> Writer<W> {
     }
 
     pub(super) async fn beat(&mut self, patience: Duration) -> Result<(), Ended> {
-        self.put(&postcard::to_allocvec(&Header::Beat)?);
+        self.put(&postcard::to_vec(&Header::Beat).map_err(io::Error::other)?);
         self.flush(patience).await
     }
 
@@ -284,7 +286,8 @@ impl<W: AsyncWrite + Unpin> Writer<W> {
 pub(super) fn introduction(content: &impl Serialize) -> Result<Vec<u8>, Ended> {
     let mut frame = MAGIC.to_vec();
     frame.extend(VERSION.to_le_bytes());
-    Ok(postcard::to_extend(content, frame)?)
+    postcard::to_extend(content, &mut frame).map_err(io::Error::other)?;
+    Ok(frame)
 }
 
 /// What a frame of an introduction says.
@@ -301,8 +304,8 @@ pub(super) fn introduced<T: DeserializeOwned>(frame: &[u8]) -> Result<T, Ended> 
 /// A message as a frame.
 pub(super) fn frame<M: Serialize>(from: &str, to: &str, message: &M, bytes_max: usize) -> Result<Vec<u8>, Unsent> {
     let header = Header::Message { from, to, clock: clock::carried() };
-    let header = postcard::to_extend(&header, Vec::with_capacity(FRAME_BYTES));
-    let frame = header.and_then(|header| postcard::to_extend(message, header)).map_err(|_| Unsent::Unencodable)?;
+    let mut frame = Vec::with_capacity(FRAME_BYTES);
+    postcard::to_extend(&(header, message), &mut frame).map_err(|_| Unsent::Unencodable)?;
     if frame.len() > bytes_max {
         return Err(Unsent::Oversized { bytes: frame.len(), bytes_max });
     }

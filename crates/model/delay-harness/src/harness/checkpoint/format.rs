@@ -65,7 +65,7 @@ struct Front<'s> {
 pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &Saved) -> io::Result<()> {
     let Assumptions { premises, splits } = *assumptions;
     let front = Front { head: head.clone(), premises, splits: splits.to_words(), saved: Cow::Borrowed(saved) };
-    let front = postcard::to_allocvec(&front).map_err(io::Error::other)?;
+    let front = postcard::to_vec(&front).map_err(io::Error::other)?;
     let mut file = temporary::beside(path)?;
     file.write_all(&[0; HEADER_BYTES as usize])?;
     let mut out = BufWriter::new(Crc32cWriter::new(&mut file));
