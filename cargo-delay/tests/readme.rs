@@ -71,7 +71,7 @@ fn the_model_finds_the_stale_replica() {
     let (fix, _) = README.split_once("**Fix it** with `").unwrap().1.split_once('`').unwrap();
     project.write("tests/replica.rs", &block("rust").replace("stored = version;", fix));
     test().ends_with(0).says(&["PASS", "every reachable state visited"]);
-    assert!(project.pins().is_empty());
+    assert_eq!(project.pins(), [""; 0]);
 
     with_trace("pin").says(&["Pinned delay-snapshots/replica__catches_up@", "it passes now"]);
     test().ends_with(0).says(&["PASS", "fixed: "]);

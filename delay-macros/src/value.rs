@@ -205,5 +205,5 @@ pub(crate) fn did_you_mean<'a>(
         .map(|name| (strsim::jaro(&written, name), name))
         .max_by(|left, right| left.0.total_cmp(&right.0))
         .filter(|&(similarity, _)| similarity > SIMILARITY_MIN);
-    best.map(|(_, name)| format!("; did you mean {}?", show(name))).unwrap_or_default()
+    best.map_or_default(|(_, name)| format!("; did you mean {}?", show(name)))
 }

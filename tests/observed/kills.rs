@@ -18,7 +18,7 @@ const ROUNDS: usize = 10;
 fn records_until_it_is_killed() {
     let Some(file) = std::env::var_os(FILE) else { return };
     let _recording = record::start(PathBuf::from(file), "child", vocabulary()).expect("it can be written");
-    for n in 0.. {
+    for n in 0..=u32::MAX {
         announce(Said::Asked(n));
         announce(Said::Answered(n));
     }

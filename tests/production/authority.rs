@@ -82,8 +82,7 @@ impl Authority {
         address: SocketAddr,
         file: Option<&str>,
     ) -> client::TlsStream<TcpStream> {
-        let provider = Arc::new(ring::default_provider());
-        let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let config = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
         let config = config.expect("TLS 1.3").with_root_certificates(self.roots());
         let config = match file.map(|file| self.shown(file)) {
             Some((certificate, key)) => config.with_client_auth_cert(certificate, key).expect("they belong together"),
@@ -96,8 +95,7 @@ impl Authority {
 
     /// Whoever calls there is shown the certificate of a file.
     pub(crate) fn impersonates(&self, listener: TcpListener, file: &str) {
-        let provider = Arc::new(ring::default_provider());
-        let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
         let (certificate, key) = self.shown(file);
         let config = config.expect("TLS 1.3").with_no_client_auth().with_single_cert(certificate, key);
         let acceptor = TlsAcceptor::from(Arc::new(config.expect("they belong together")));
@@ -107,4 +105,9 @@ impl Authority {
             }
         });
     }
+}
+
+#[expect(deprecated, reason = "the nodes use the same provider")]
+fn provider() -> Arc<tokio_rustls::rustls::crypto::CryptoProvider> {
+    Arc::new(ring::default_provider())
 }

@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 /// Sends numbers until one arrives; that one.
 async fn until_one_arrives(from: &Endpoint<String>, to: &mut Endpoint<String>) -> u32 {
     guard(async {
-        for n in 0.. {
+        for n in 0..=u32::MAX {
             from.send(from.network().address(to.address().name()), n.to_string()).await.expect("it is queued or lost");
             let soon = tokio::time::timeout(Duration::from_millis(10), to.recv());
             if let Ok(got) = soon.await {
@@ -100,7 +100,7 @@ async fn an_endpoint_that_never_receives_holds_up_its_senders_only() {
     let (a, mut b, mut b2, mut c) = (alpha.endpoint("a"), beta.endpoint("b"), beta.endpoint("b2"), gamma.endpoint("c"));
     until_one_arrives(&a, &mut b).await;
     let flood = tokio::spawn(async move {
-        for n in 0.. {
+        for n in 0..=u32::MAX {
             let large = format!("{n:8}{}", "x".repeat(4_000));
             a.send(a.network().address("b"), large).await.expect("b is there");
         }

@@ -139,7 +139,7 @@ impl Products {
                 }
             }
             Message::CompilerArtifact(artifact) => {
-                // From 1.100 on, cargo keeps each library in a directory of its own.
+                // Cargo keeps each library in a directory of its own.
                 if artifact.target.kind.contains(&TargetKind::DyLib) {
                     self.library_directories
                         .extend(artifact.filenames.iter().filter_map(|file| Some(file.parent()?.to_owned())));
@@ -186,7 +186,7 @@ fn test_binary(
     }
     variables.extend(columns(&console::Term::stderr()).map(|width| ("COLUMNS".to_owned(), width.to_string().into())));
     for program in products.programs.iter().filter(|program| program.package_id == package.id) {
-        let path = program.executable.as_ref().map(OsString::from).unwrap_or_default();
+        let path = program.executable.as_ref().map_or_default(OsString::from);
         variables.push((format!("CARGO_BIN_EXE_{}", program.target.name), path));
     }
     variables.extend(products.script_variables.get(&package.id.repr).cloned().unwrap_or_default());
@@ -218,7 +218,7 @@ pub(crate) fn binary_id(package: &str, target: &str, kinds: &[TargetKind]) -> St
 fn package_variables(package: &Package, directory: &Utf8Path) -> Vec<(String, OsString)> {
     let version = &package.version;
     let optional = |text: &Option<String>| text.clone().unwrap_or_default();
-    let path = |path: &Option<Utf8PathBuf>| path.as_ref().map(ToString::to_string).unwrap_or_default();
+    let path = |path: &Option<Utf8PathBuf>| path.as_ref().map_or_default(ToString::to_string);
     let values: [(&str, String); 17] = [
         ("CARGO_MANIFEST_DIR", directory.to_string()),
         ("CARGO_MANIFEST_PATH", package.manifest_path.to_string()),
@@ -236,21 +236,18 @@ fn package_variables(package: &Package, directory: &Utf8Path) -> Vec<(String, Os
         ("CARGO_PKG_LICENSE", optional(&package.license)),
         ("CARGO_PKG_LICENSE_FILE", path(&package.license_file)),
         ("CARGO_PKG_README", path(&package.readme)),
-        ("CARGO_PKG_RUST_VERSION", package.rust_version.as_ref().map(ToString::to_string).unwrap_or_default()),
+        ("CARGO_PKG_RUST_VERSION", package.rust_version.as_ref().map_or_default(ToString::to_string)),
     ];
     values.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
 }
 
-/// Where the binary at `path` finds its libraries: those of build scripts, then the target directory, then what was set.
+/// Where the binary at `path` finds its libraries: those of build scripts, then the profile's directory, then the inherited path.
 fn library_path(path: &Utf8Path, native: &[Utf8PathBuf]) -> OsString {
-    let mut directories: Vec<Utf8PathBuf> = native.to_vec();
-    let own = path.parent().unwrap_or(Utf8Path::new("."));
-    directories.push(own.to_owned());
-    if let Some(above) = own.parent() {
-        directories.extend([above.join("deps"), above.to_owned()]);
-    }
+    // A test binary is in PROFILE/build/PACKAGE/HASH/out.
+    let profile = path.ancestors().nth(5);
+    let directories = native.iter().map(Utf8PathBuf::as_path).chain(profile);
     let inherited = env::var_os(LIBRARY_PATH).unwrap_or_default();
-    let all = directories.into_iter().map(Into::into).chain(env::split_paths(&inherited));
+    let all = directories.map(Into::into).chain(env::split_paths(&inherited));
     env::join_paths(all).unwrap_or_else(|_| OsStr::new(&inherited).to_owned())
 }
 
@@ -284,9 +281,9 @@ pub(crate) mod tests {
 
     #[test]
     fn library_directories_come_before_what_was_set() {
-        let path = library_path(Utf8Path::new("/t/debug/deps/ring-1"), &["/native".into()]);
-        let all: Vec<_> = env::split_paths(&path).take(4).collect();
-        assert_eq!(all, ["/native", "/t/debug/deps", "/t/debug/deps", "/t/debug"].map(std::path::PathBuf::from));
+        let path = library_path(Utf8Path::new("/t/debug/build/ring/1/out/ring-1"), &["/native".into()]);
+        let all: Vec<_> = env::split_paths(&path).take(2).collect();
+        assert_eq!(all, ["/native", "/t/debug"].map(std::path::PathBuf::from));
         assert_eq!(strip_kind(Utf8Path::new("native=/a=b")), "/a=b");
         assert_eq!(strip_kind(Utf8Path::new("/a=b")), "/a=b");
     }

@@ -30,9 +30,9 @@
 //! - A library's metadata has a hash of each dependency, and no trace of a remapped path. Used by: `model/watch/reuse.rs`. Check:
 //!   `a_second_project_reuses_the_engine_unless_an_input_differs`.
 //! - The precompiled std has frame pointers. Used by: `crates/simulator/delay-sim/src/machine/stack.rs`. Check: none of its own.
-//! - Symbols are in the legacy format or in `v0`, the default from 1.97 on. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check:
+//! - Symbols are in the format `v0`. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check:
 //!   `a_method_is_named_after_the_module_that_has_its_code`, on fixed symbols; none at run time.
-//! - Drop glue is `core::ptr::drop_in_place`, or `drop_glue` from 1.97 on. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check: run-time:
+//! - Drop glue is `core::ptr::drop_glue`. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check: run-time:
 //!   `crates/simulator/delay-binaries/src/hooks.rs` refuses the binary.
 //! - The drop glue of a future has the line of its `await`. Used by: `unchanged/explore/story/futures.rs`. Check:
 //!   `a_dropped_future_is_shown_at_its_await`.
@@ -84,11 +84,11 @@
 //!   `model/watch/reuse.rs`. Check: `a_second_project_reuses_the_engine_unless_an_input_differs`.
 //! - Test binaries are below the target's directory in the build directory. Used by: `unchanged/build/mod.rs`. Check: run-time: a note
 //!   that the binary is left out.
-//! - Cargo's messages name each library and its files. From 1.100 on, those are not beside the test binary. Used by: `build/mod.rs`.
+//! - Cargo's messages name each library and its files. Those are not beside the test binary. Used by: `build/mod.rs`.
 //!   Check: `the_build_and_the_variables_are_those_of_cargo_test`.
 //! - A call that is too long arrives as one `@FILE`. Used by: `build/wrapper.rs`. Check:
 //!   `a_call_that_is_too_long_arrives_in_a_file_and_leaves_in_one`, without cargo.
-//! - The lockfile is `Cargo.lock` in the workspace's root, unless `resolver.lockfile-path` moves it, from 1.97 on. Used by:
+//! - The lockfile is `Cargo.lock` in the workspace's root, unless `resolver.lockfile-path` moves it. Used by:
 //!   `unchanged/build/lockfile.rs`. Check: `a_killed_build_leaves_no_lockfile`; none for a moved file.
 
 use crate::{build::cargo_config::CargoConfig, exit::error::Error};
@@ -149,14 +149,9 @@ impl Toolchain {
         self.field("release").filter(|release| minor(release) < minor(RUST_VERSION))
     }
 
-    /// Whether the cargo of this release obeys `resolver.lockfile-path`.
-    pub(crate) fn can_move_lockfile(&self) -> bool {
-        self.field("release").and_then(minor) >= Some(97)
-    }
-
     /// The compiler and its wrappers as the indented lines of an error.
     pub(crate) fn describe(&self) -> String {
-        let llvm = self.field("LLVM version").map(|version| format!(", LLVM {version}")).unwrap_or_default();
+        let llvm = self.field("LLVM version").map_or_default(|version| format!(", LLVM {version}"));
         let compiler = format!("  compiler: {}{llvm}", self.version.lines().next().unwrap_or_default());
         self.wrappers.iter().fold(compiler, |text, (path, _)| text + "\n  called through: " + path)
     }
@@ -186,7 +181,7 @@ mod tests {
 
     #[test]
     fn versions_are_compared_as_numbers() {
-        for (release, is_supported) in [("1.94.1", false), ("1.95.0", true), ("1.100.0-nightly", true)] {
+        for (release, is_supported) in [("1.99.1", false), ("1.100.0", true), ("1.102.0-nightly", true)] {
             let version = format!("rustc {release}\nrelease: {release}\nLLVM version: 23.1.0\n");
             let toolchain = Toolchain { version, wrappers: Vec::new() };
             assert_eq!(toolchain.unsupported_release().is_none(), is_supported, "{release}");

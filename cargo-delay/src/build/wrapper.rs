@@ -198,7 +198,7 @@ mod tests {
         let mut words = vec!["sh".into(), compiler.into(), format!("@{}", given.display()).into()];
         expand_argument_file(&mut words).unwrap();
         assert_eq!(value(&words, "--target"), Some("the target"));
-        run_compiler(&words, &[]).unwrap();
-        assert!(fs::read_to_string(received).unwrap() == arguments);
+        assert_eq!(run_compiler(&words, &[]).unwrap(), ExitCode::SUCCESS);
+        assert_eq!(fs::read_to_string(received).unwrap(), arguments);
     }
 }

@@ -461,7 +461,7 @@ mod tests {
         assert!(packages.is_explicit());
         let packages = parse("--all --exclude c").packages;
         assert_eq!(packages.words(), ["--workspace", "--exclude", "c"]);
-        assert!(parse("--workspace --lib").build_words() == ["--lib"]);
+        assert_eq!(parse("--workspace --lib").build_words(), ["--lib"]);
         assert!(!parse("").packages.is_explicit());
     }
 

@@ -103,7 +103,7 @@ impl TypedValueParser for AddressParser {
     fn parse_ref(&self, command: &Command, flag: Option<&Arg>, value: &OsStr) -> Result<ServerAddress, clap::Error> {
         let text = StringValueParser::new().parse_ref(command, flag, value)?;
         text.parse().map_err(|why| {
-            let (shown, flag) = (without_passwords(&text), flag.map(ToString::to_string).unwrap_or_default());
+            let (shown, flag) = (without_passwords(&text), flag.map_or_default(ToString::to_string));
             command.clone().error(ErrorKind::ValueValidation, format!("invalid value '{shown}' for '{flag}': {why}"))
         })
     }

@@ -211,7 +211,7 @@ impl FlagTables {
     }
 
     fn row(&mut self, flag: &Arg) -> [String; 2] {
-        let short = flag.get_long().and(flag.get_short()).map(|short| format!("`-{short}`, ")).unwrap_or_default();
+        let short = flag.get_long().and(flag.get_short()).map_or_default(|short| format!("`-{short}`, "));
         let takes_value = flag.get_action().takes_values();
         let value = if takes_value && !flag.is_positional() { format!(" {}", value_name(flag)) } else { String::new() };
         let values = if takes_value { self.values(flag) } else { String::new() };

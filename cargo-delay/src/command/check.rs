@@ -78,7 +78,7 @@ fn chosen(observers: Vec<Test>, wanted: Option<&str>) -> Result<Vec<Test>, Error
     let similarity = |name: &&str| strsim::jaro(wanted, name.rsplit("::").next().unwrap_or(name));
     let nearest = names.iter().max_by(|a, b| similarity(a).total_cmp(&similarity(b)));
     let hint = nearest.filter(|name| similarity(name) > SIMILARITY_MIN);
-    let hint = hint.map(|name| format!("; did you mean `{name}`?")).unwrap_or_default();
+    let hint = hint.map_or_default(|name| format!("; did you mean `{name}`?"));
     Err(Error::NoTests(format!("there is no observer `{wanted}`{hint}\nthe observers are: {}", names.join(", "))))
 }
 

@@ -44,7 +44,7 @@ fn page_bytes() -> Option<u64> {
     const AT_PAGESZ: usize = 6;
     let mut buffer = [0; 512];
     let (words, _) = read_start("/proc/self/auxv", &mut buffer)?.as_chunks();
-    let pair = words.chunks_exact(2).find(|pair| usize::from_ne_bytes(pair[0]) == AT_PAGESZ)?;
+    let pair = words.as_chunks::<2>().0.iter().find(|pair| usize::from_ne_bytes(pair[0]) == AT_PAGESZ)?;
     Some(usize::from_ne_bytes(pair[1]) as u64)
 }
 

@@ -186,7 +186,7 @@ impl State {
         if self.queues.len() <= object.index() {
             self.queues.resize(object.index() + 1, None);
         }
-        let print = |queue: &Option<Queue>| queue.as_ref().map(Queue::print).unwrap_or_default();
+        let print = |queue: &Option<Queue>| queue.as_ref().map_or_default(Queue::print);
         let more = print(&queue);
         let fewer = self.queued(object);
         let old = std::mem::replace(&mut self.queues[object.index()], queue);

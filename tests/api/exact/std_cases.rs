@@ -1,5 +1,4 @@
 //! Known programs of threads, with the outcomes that they are known to have.
-#![expect(clippy::unwrap_used, reason = "as such programs are written")]
 
 use super::{CHECKER, finds, passes};
 use delay::{

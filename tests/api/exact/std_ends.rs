@@ -1,5 +1,4 @@
 //! Blocked threads at the end of an execution, at a panic, an abort and a crash: their destructors must not take the test down.
-#![expect(clippy::unwrap_used, reason = "as such programs are written")]
 
 use super::{CHECKER, finds, passes, std_cases::UNPROBED};
 use delay::{

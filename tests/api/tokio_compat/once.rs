@@ -1,8 +1,6 @@
 //! Barriers, values that are set once, guards of parts, weak senders, and what a task knows of itself: the same code on
 //! tokio's types, on ours outside a controlled execution, and on ours inside one.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::{every_schedule, on_tokio};
 
 /// The names a scenario uses, as tokio's.
@@ -91,6 +89,50 @@ parity! {
         go.send(2).unwrap();
         seen.extend(seen![cell.get_or_init(|| async { 3 }).await, computes.await.unwrap(), cell.set(4)]);
         seen
+    }
+
+    async fn a_value_that_is_set_once_can_be_changed_by_its_owner() {
+        let mut once = SetOnce::new();
+        let before = once.get_mut().copied();
+        once.set(1).unwrap();
+        *once.get_mut().unwrap() += 1;
+        seen![before, once.get()]
+    }
+
+    async fn a_thread_blocks_for_an_owned_guard() {
+        let lock = Arc::new(RwLock::new(1));
+        let mut held = Arc::clone(&lock).write_owned().await;
+        let thread = task::spawn_blocking(move || {
+            *Arc::clone(&lock).blocking_write_owned() *= 10;
+            *lock.blocking_read_owned()
+        });
+        *held += 1;
+        drop(held);
+        seen![thread.await.unwrap()]
+    }
+
+    async fn a_select_leaves_out_the_branches_that_cfg_removes() {
+        let first = select! {
+            #[cfg(false)]
+            () = no_such_future() => 1,
+            () = pending::<()>() => { 2 }
+            #[cfg(true)]
+            () = async {}, if true => 3
+        };
+        let second = select! {
+            biased;
+            #[cfg(false)]
+            () = async {} => { 1 }
+            #[cfg(true)]
+            () = async {} => { 2 },
+            () = async {} => 3,
+        };
+        let third = select! {
+            #[cfg(false)]
+            () = async {} => 1,
+            else => 2,
+        };
+        seen![first, second, third]
     }
 
     async fn a_value_that_is_set_once_is_waited_for() {

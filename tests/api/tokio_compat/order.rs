@@ -1,8 +1,6 @@
 //! What is ready when it is polled comes before what is polled after it: its timeout, and the later branches of a biased `select!`. What gets ready
 //! meanwhile is a race.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::every_schedule;
 use delay::{
     join, select,

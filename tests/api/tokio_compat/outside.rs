@@ -1,8 +1,6 @@
 //! Panics, the end of a runtime, fairness and missed ticks: on tokio's types and on ours outside a controlled execution.
 //! Inside one the first is a violation, and the others have no meaning.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::{every_schedule, explore, on_tokio};
 use delay_formats::{settings::Granularity, verdict::Violation};
 
@@ -110,6 +108,8 @@ outside! {
 
     async fn missed_ticks() {
         pause();
+        // The clock stops at any fraction of a millisecond, and a sleep moves it to a whole one.
+        time::sleep(Duration::from_millis(1)).await;
         let mut seen = Vec::new();
         for behavior in [MissedTickBehavior::Burst, MissedTickBehavior::Delay, MissedTickBehavior::Skip] {
             let start = time::Instant::now();

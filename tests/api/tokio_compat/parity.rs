@@ -2,8 +2,6 @@
 //!
 //! Each scenario's result does not depend on the schedule, so under control every schedule must give it.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::{every_schedule, on_tokio};
 
 /// The names a scenario uses, as tokio's.
@@ -433,6 +431,16 @@ parity! {
         time::sleep_until(start).await;
         seen.extend(seen![start + Duration::from_secs(1) - start, start - Duration::from_mins(1) < start]);
         seen.extend(seen![start.duration_since(start + Duration::from_secs(1))]);
+        seen
+    }
+
+    async fn an_interval_knows_its_next_tick() {
+        let mut interval = time::interval(Duration::from_millis(2));
+        let mut seen = Vec::new();
+        for _ in 0..2 {
+            let deadline = interval.deadline();
+            seen.extend(seen![interval.tick().await == deadline, interval.deadline() - deadline]);
+        }
         seen
     }
 

@@ -1,7 +1,5 @@
 //! What the schedule decides: what tokio comes to is among what is explored.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::{every_schedule, on_tokio};
 
 /// The names a scenario uses, as tokio's.

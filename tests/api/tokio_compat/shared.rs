@@ -1,7 +1,5 @@
 //! Shared state: the same code on tokio's types, on ours outside a controlled execution, and on ours inside one.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::{every_schedule, on_tokio};
 
 /// The names a scenario uses, as tokio's.

@@ -1,7 +1,5 @@
 //! tokio-stream's wrappers and timed streams on tokio, ours outside a controlled execution, and ours inside one.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::{every_schedule, on_tokio};
 
 /// The names a scenario uses, as tokio-stream's.

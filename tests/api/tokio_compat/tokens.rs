@@ -1,7 +1,5 @@
 //! tokio-util's types on tokio, ours outside a controlled execution, and ours inside one.
 
-#![expect(clippy::unwrap_used, reason = "scenarios read better with it, and a panic shows its line")]
-
 use super::driver::{every_schedule, on_tokio, outcomes_by_states};
 use delay::task;
 use std::collections::BTreeSet;

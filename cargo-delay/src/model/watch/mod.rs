@@ -214,7 +214,7 @@ mod tests {
         // The programs `true` and `false` stand for two compilers, behind a wrapper that logs its arguments.
         for (compiler, flag) in [("true", &*UNOPTIMISED_ENGINE.join(" ")), ("false", "-Copt-level=2")] {
             let words = vec!["sh".into(), wrapper.clone().into(), compiler.into()];
-            compile_unoptimised_engine(words, "delay-core").unwrap();
+            _ = compile_unoptimised_engine(words, "delay-core").unwrap();
             assert_eq!(fs::read_to_string(&log).unwrap(), format!("{compiler} {flag}\n"));
         }
     }

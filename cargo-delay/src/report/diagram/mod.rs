@@ -97,7 +97,7 @@ impl Diagram {
         let words = |(message, sent): (&Message, &Row)| {
             format!(" (sent at {}{})", sent.step, if message.is_guess { "?" } else { "" })
         };
-        self.arrival(row).map(words).unwrap_or_default()
+        self.arrival(row).map_or_default(words)
     }
 }
 
@@ -138,7 +138,7 @@ impl Row {
 
     /// What follows its text, in formats without a column for it.
     fn at(&self) -> String {
-        self.place.as_ref().map(|place| format!(", at {place}")).unwrap_or_default()
+        self.place.as_ref().map_or_default(|place| format!(", at {place}"))
     }
 
     /// What stands before its text.

@@ -47,7 +47,7 @@ impl Export {
         Ok(Self {
             format: *message_format,
             junit: junit.as_deref().map(Saving::begin).transpose()?.map(|saving| (saving, Junit::default())),
-            annotated: annotates.then(|| within.map(Path::to_owned).unwrap_or_default()),
+            annotated: annotates.then(|| within.map_or_default(Path::to_owned)),
             annotations: String::new(),
         })
     }

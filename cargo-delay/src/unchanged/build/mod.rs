@@ -57,7 +57,7 @@ pub(super) fn build(
     // The compiler flags contain the path of the simulator's directory, so moving that directory has to cause a rebuild.
     let stamp = |directory: &Path| format!("{}\n{:?}\n{}", rustc::REVISION, rustc::flags(directory), patch::stamp());
     let wrapped @ Wrapped { directory, toolchain, .. } = &Wrapped::lock(workspace, ".tokio", DIRECTORY_ENV, stamp)?;
-    let moved_lockfile = workspace.config.lockfile.clone().filter(|_| toolchain.can_move_lockfile());
+    let moved_lockfile = workspace.config.lockfile.clone();
     let lockfile = Lockfile::prepare(workspace.root().as_std_path(), moved_lockfile, directory, arguments)?;
     let memory_hooks = arguments.checks_memory.then(|| memory::prepare_std(directory, &workspace.config, toolchain));
     let kind = if memory_hooks == Some(Ok(())) { BuildKind::Memory } else { BuildKind::Ordinary };

@@ -143,7 +143,7 @@ fn keep_assertions(words: &mut Vec<OsString>) {
 
 /// Lists a dependency that only computes as a hot crate, so that later builds set its variable. Returns whether it is one.
 fn is_hot_from_the_start(words: &[OsString], directory: &Path) -> io::Result<bool> {
-    let package = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from).unwrap_or_default();
+    let package = env::var_os("CARGO_MANIFEST_DIR").map_or_default(PathBuf::from);
     let is_hot =
         fs::read_to_string(package.join("Cargo.toml")).is_ok_and(|manifest| optimise::only_computes(&manifest));
     if is_hot {

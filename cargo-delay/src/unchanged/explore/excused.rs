@@ -15,7 +15,7 @@ impl Session {
         self.driver.runner.renew_deadline();
         let execution = self.driver.narrate(schedule)?;
         let story = self.story(&execution)?;
-        let busy = story.busiest_task().map(|task| format!(", most of them in {task}")).unwrap_or_default();
+        let busy = story.busiest_task().map_or_default(|task| format!(", most of them in {task}"));
         let replay = self.command("replay", &self.save(schedule, &story, None, ".too-long")?, &execution);
         self.emitter
             .send(Event::Note { text: format!("an incident has used up its steps{busy}; replay it with: {replay}") });

@@ -61,7 +61,7 @@ fn a_proof_is_repeated_only_for_other_flags_or_wrappers() {
             "compiler: rustc 1.",
             "called through: ",
             "proved/wrapper",
-            "Rust 1.95 works",
+            "Rust 1.100 works",
         ]);
     }
 }

@@ -1,4 +1,4 @@
-//! What the attribute refuses, one rule a file of `delay-macros/tests/ui`: the errors as rustc 1.95 prints them.
+//! What the attribute refuses, one rule a file of `delay-macros/tests/ui`: the errors as rustc 1.100 prints them.
 //!
 //! Not by trybuild, which would compile the engine and its dependencies once more.
 

@@ -31,6 +31,6 @@ fn a_backtrace_is_shown_if_asked_for() {
     command.env("CI", "1").env("RUST_BACKTRACE", "1");
     let outcome = votes.outcome(command).ends_with(100);
     outcome
-        .says(&["main | thread 'fails'", "main | stack backtrace:", "votes::fails::fails::{{closure}}"])
+        .says(&["main | thread 'fails'", "main | stack backtrace:", "votes::fails::fails::{closure#0}"])
         .does_not_say("delay_core");
 }

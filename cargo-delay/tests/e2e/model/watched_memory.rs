@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 
 #[test]
 fn everyday_bugs_are_found_and_their_fixes_pass() {
-    let project = Project::depending("everyday", include_str!("../../watched/everyday.rs"), "parking_lot = '0.12'\n");
+    let project = Project::depending("everyday", include_str!("../../watched/everyday.rs"), "parking_lot = '0.13'\n");
     project
         .delay(&["test", "--lib"])
         .ends_with(0)
@@ -30,7 +30,7 @@ async fn runs_out_of_time() {
 #[ignore = "weekly tier"]
 fn the_provisional_and_the_optimised_build_have_the_same_verdicts() {
     let source = [include_str!("../../watched/everyday.rs"), OUT_OF_TIME].concat();
-    let project = Project::depending("everyday_optimised", &source, "parking_lot = '0.12'\n");
+    let project = Project::depending("everyday_optimised", &source, "parking_lot = '0.13'\n");
     // Without a level in the profile, the command optimises this package. The API keeps the build that all projects share.
     let manifest = project.read("Cargo.toml").replace("opt-level = 0\n", "package.delay-api.opt-level = 0\n");
     project.write("Cargo.toml", &manifest);
@@ -72,7 +72,7 @@ fn watching_changes_no_verdict_and_names_what_it_cannot_follow() {
 #[test]
 fn a_finding_names_the_lines_and_its_pin_says_what_it_needs() {
     let source = include_str!("../../watched/everyday.rs").replace("expect = \"fail\", ", "");
-    let project = Project::depending("lost_update", &source, "parking_lot = '0.12'\n");
+    let project = Project::depending("lost_update", &source, "parking_lot = '0.13'\n");
     project
         .delay(&["test", "--lib", "--exact", "mutex::finds"])
         .ends_with(100)

@@ -60,5 +60,5 @@ fn a_hot_dependency_is_optimised_and_keeps_its_steps() {
     // Only an optimised build inlines the closure.
     let bytes = fs::read(project.binary()).unwrap();
     let has_symbol = |part: &str| bytes.windows(part.len()).any(|window| window == part.as_bytes());
-    assert!(has_symbol("6Ledger7deposit28_$u7b$$u7b$closure") && !has_symbol("8checksum28_$u7b$$u7b$closure"));
+    assert!(has_symbol("6Ledger7deposit0") && !has_symbol("8checksum0"));
 }

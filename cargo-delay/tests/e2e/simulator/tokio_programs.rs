@@ -92,7 +92,7 @@ fn only_a_partial_partition_cuts_one_direction() {
 fn bugs_beside_the_runtime_are_found() {
     explore("2000", "early_threads panic_beside truncated_beside fails_as_written").ends_with(100).says(&[
         "an update is lost",
-        "can call blocking only",
+        "cannot call `block_in_place`",
         "nobody looks",
         "the file has shrunk",
         "4 tests run: 0 passed",

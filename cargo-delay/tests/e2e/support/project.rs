@@ -58,6 +58,7 @@ impl Project {
         let manifest = format!(
             "[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[workspace]\n\n\
              [dependencies]\n{dependencies}\n\
+             [lints.cargo]\nunused_dependencies = \"allow\"\n\n\
              [profile.dev]\nopt-level = 0\ndebug = 0\nincremental = false\n"
         );
         project.write("Cargo.toml", &manifest);

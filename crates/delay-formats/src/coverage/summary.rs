@@ -142,7 +142,7 @@ impl Coverage {
             (None, Some(fault)) => format!("no failure found with {fault}; also tried: {others}"),
             (None, None) => format!("no failure found in {others}"),
         };
-        found + &baseline.long_wait.map(|wait| format!("; {}", wait.words())).unwrap_or_default()
+        found + &baseline.long_wait.map_or_default(|wait| format!("; {}", wait.words()))
     }
 
     fn counts_states(&self) -> bool {
@@ -177,7 +177,7 @@ impl Coverage {
         };
         let sampled = if self.probed == 0 { String::new() } else { format!(" and {}", count(self.probed, "sample")) };
         let baseline = self.baseline.as_ref().filter(|baseline| !baseline.is_complete());
-        let baseline = baseline.map(|baseline| format!("; {}", baseline.progress())).unwrap_or_default();
+        let baseline = baseline.map_or_default(|baseline| format!("; {}", baseline.progress()));
         format!("{why}; no failure found in {}{sampled}{baseline}", self.size())
     }
 

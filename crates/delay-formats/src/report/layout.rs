@@ -130,7 +130,7 @@ impl<'r> Table<'r> {
 
     fn text(&mut self, row: &Row) -> String {
         let mark = if row.event().is_some_and(|event| event.is_cause) { '>' } else { ' ' };
-        let position = position(row).map(|number| format!("{number}{}", self.unit)).unwrap_or_default();
+        let position = position(row).map_or_default(|number| format!("{number}{}", self.unit));
         let margin = format!("{mark} {position:>width$}  ", width = self.digits + self.unit.len());
         match row {
             Row::Verbatim(text) => shown(text.clone()),

@@ -35,34 +35,34 @@ macro_rules! delay_select {
         }
     };
     // Branches are read as tokio reads them.
-    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block, $($rest:tt)*) => {
-        $crate::select::select!(@wrap $select $biased ($count + 1) {
-            $($done)* $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(#[cfg($($cfg:tt)*)])? $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block, $($rest:tt)*) => {
+        $crate::select::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
+            $($done)* $(#[cfg($($cfg)*)])? $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
         } $($rest)*)
     };
-    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block $($rest:tt)*) => {
-        $crate::select::select!(@wrap $select $biased ($count + 1) {
-            $($done)* $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(#[cfg($($cfg:tt)*)])? $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block $($rest:tt)*) => {
+        $crate::select::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
+            $($done)* $(#[cfg($($cfg)*)])? $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
         } $($rest)*)
     };
-    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $pattern:pat = $future:expr $(, if $condition:expr)? => $then:expr $(, $($rest:tt)*)?) => {
-        $crate::select::select!(@wrap $select $biased ($count + 1) {
-            $($done)* $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => { $then }
+    (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(#[cfg($($cfg:tt)*)])? $pattern:pat = $future:expr $(, if $condition:expr)? => $then:expr $(, $($rest:tt)*)?) => {
+        $crate::select::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
+            $($done)* $(#[cfg($($cfg)*)])? $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => { $then }
         } $($($rest)*)?)
     };
     ($(biased;)? else => $($otherwise:tt)*) => { $crate::select::tokio::select! { else => $($otherwise)* } };
-    (biased; $pattern:pat = $($branches:tt)*) => {
+    (biased; $(#[cfg($($cfg:tt)*)])? $pattern:pat = $($branches:tt)*) => {
         if $crate::select::polls_in_order() {
-            $crate::select::select!(@wrap select true (0) {} $pattern = $($branches)*)
+            $crate::select::select!(@wrap select true (0) {} $(#[cfg($($cfg)*)])? $pattern = $($branches)*)
         } else {
-            $crate::select::tokio::select! { biased; $pattern = $($branches)* }
+            $crate::select::tokio::select! { biased; $(#[cfg($($cfg)*)])? $pattern = $($branches)* }
         }
     };
-    ($pattern:pat = $($branches:tt)*) => {
+    ($(#[cfg($($cfg:tt)*)])? $pattern:pat = $($branches:tt)*) => {
         if $crate::select::polls_in_order() {
-            $crate::select::select!(@wrap select false (0) {} $pattern = $($branches)*)
+            $crate::select::select!(@wrap select false (0) {} $(#[cfg($($cfg)*)])? $pattern = $($branches)*)
         } else {
-            $crate::select::tokio::select! { $pattern = $($branches)* }
+            $crate::select::tokio::select! { $(#[cfg($($cfg)*)])? $pattern = $($branches)* }
         }
     };
     () => { $crate::select::tokio::select! {} };

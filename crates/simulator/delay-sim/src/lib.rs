@@ -38,6 +38,8 @@ mod scheduler;
 
 // The unsafe layers. The unit tests leave them out, because their functions would replace those of libc in the test process.
 #[cfg(all(feature = "simulator", target_os = "linux"))]
+#[expect(invalid_runtime_symbol_definitions, reason = "`open` takes its variadic mode as a fixed argument")]
+#[expect(suspicious_runtime_symbol_definitions, reason = "`exit` is declared with `()`, although it never returns")]
 mod calls;
 #[cfg(all(feature = "simulator", target_os = "linux"))]
 mod hooks;

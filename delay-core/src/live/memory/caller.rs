@@ -68,7 +68,7 @@ pub(super) struct Caller {
 }
 
 const ATOMIC: &str = "core/src/sync/atomic.rs";
-/// The file of `Arc` in Rust 1.95, and in releases after 1.100.
+/// The file of `Arc` in Rust 1.100, and in later releases.
 const ARC: [&str; 2] = ["alloc/src/sync.rs", "alloc/src/rcs/arc.rs"];
 
 /// These parts of std hand a wake to one thread, or count for the whole process.
@@ -234,7 +234,7 @@ impl Caller {
         let is_inside = frames.iter().take(NEAR).any(|frame| frame.is_in("parking_lot_core", "src/"));
         let is_in_condvar =
             frames.iter().any(|frame| frame.is_in("parking_lot", "src/") && frame.name() == "wait_until_internal");
-        let method = frames.iter().take_while(|frame| frame.is_stds()).last().map(Frame::name).unwrap_or_default();
+        let method = frames.iter().take_while(|frame| frame.is_stds()).last().map_or_default(Frame::name);
         let role = role(near);
         Some(Self {
             role,

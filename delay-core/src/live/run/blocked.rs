@@ -119,7 +119,7 @@ impl Live<'_> {
                 }
                 _ if retried.is_empty() => self.leak(),
                 _ => {
-                    let after = self.violation().map(|violation| format!(", after: {violation}")).unwrap_or_default();
+                    let after = self.violation().map_or_default(|violation| format!(", after: {violation}"));
                     abort(&format!("a destructor waits for ever while its thread unwinds{after}"));
                 }
             }

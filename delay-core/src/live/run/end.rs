@@ -257,6 +257,6 @@ fn is_locked_out(world: &World, task: Process) -> bool {
 impl Context {
     /// Empty for a monitor that a learnt step has registered, until the path is executed.
     fn monitor_name(&self, monitor: usize) -> String {
-        self.specifications.monitors.get(monitor).map(|monitor| (monitor.name)()).unwrap_or_default()
+        self.specifications.monitors.get(monitor).map_or_default(|monitor| (monitor.name)())
     }
 }

@@ -28,7 +28,7 @@ impl Live<'_> {
     }
 
     pub fn monitor_states(&self) -> Vec<MonitorState> {
-        self.outside().labels.aliases.as_ref().map(|aliases| aliases.monitors.clone()).unwrap_or_default()
+        self.outside().labels.aliases.as_ref().map_or_default(|aliases| aliases.monitors.clone())
     }
 
     /// Sets `max_steps`.

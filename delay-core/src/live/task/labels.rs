@@ -50,7 +50,7 @@ impl Labels {
 
     /// What was named since the last event. Each event names its subject, so no op has to pass it as well.
     pub(crate) fn take_subject(&self) -> Subject {
-        self.aliases.as_ref().map(|aliases| aliases.mentioned.take()).unwrap_or_default()
+        self.aliases.as_ref().map_or_default(|aliases| aliases.mentioned.take())
     }
 
     pub(super) fn mention(&self, change: impl FnOnce(Subject) -> Subject) {
@@ -195,7 +195,7 @@ impl Labels {
             LinkOp::Hold(peer) => (Verb::HoldsLink, Some(peer)),
             LinkOp::Release(peer) => (Verb::ReleasesLink, Some(peer)),
         };
-        let peer = peer.map(|peer| self.process(world, peer)).unwrap_or_default();
+        let peer = peer.map_or_default(|peer| self.process(world, peer));
         Action { peer, is_scripted: true, ..verb.on(self.process(world, root)) }
     }
 

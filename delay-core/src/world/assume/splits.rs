@@ -117,7 +117,7 @@ impl Splitting {
     /// The splits of this recorded execution.
     pub fn applied(&self) -> Applied {
         let record = self.record.as_ref().filter(|record| record.has_splits);
-        let mut applied = record.map(|record| record.applied.clone()).unwrap_or_default();
+        let mut applied = record.map_or_default(|record| record.applied.clone());
         applied.sort_by_key(|(class, _)| *class);
         applied
     }

@@ -529,7 +529,7 @@ impl Slot {
     }
 
     pub(super) fn each(slots: Slots) -> impl Iterator<Item = Self> {
-        (0..Slots::BITS - slots.leading_zeros()).map(Self).filter(move |slot| slots & slot.bit() != 0)
+        (0..slots.bit_width()).map(Self).filter(move |slot| slots & slot.bit() != 0)
     }
 }
 

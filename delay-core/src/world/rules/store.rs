@@ -134,7 +134,7 @@ impl Disk {
                 (Answer::Done, None)
             }
             StoreOp::Read if keeps == Keeps::Last => {
-                (Answer::Done, Some(log.written.last().map(|last| last.id).unwrap_or_default()))
+                (Answer::Done, Some(log.written.last().map_or_default(|last| last.id)))
             }
             StoreOp::Read => (Answer::Done, Some(log.contents())),
         }

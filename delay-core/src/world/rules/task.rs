@@ -420,7 +420,7 @@ impl Task {
     /// the clock's part of the fingerprint.
     pub(in crate::world) fn fingerprint(&self, name: Fingerprint) -> Fingerprint {
         // The rest follows from histories: its own, its spawner's, and those of the tasks that have handles or join it.
-        let Self { life, aborted, pending, in_use, unseen: _, timers: _, fast_path: _, alternatives: _, .. } = self;
+        let Self { life, aborted, pending, in_use, .. } = self;
         let print =
             Fingerprint::of(Domain::Process).and(name).with(*life.peek() as u64 | u64::from(*aborted.peek()) << 8);
         let behind = pending.iter().enumerate().filter(|(_, pending)| *in_use > 1 && pending.behind != 0);

@@ -308,8 +308,7 @@ impl<'w> Parts<'w> {
     /// The tasks that wait for a mailbox; none if it is not there.
     pub(crate) fn lines_of(self, object: Object) -> [(Line, &'w [Process]); 2] {
         let mailbox = self.state.mailboxes.present().contains(&object).then(|| &self.state.mailboxes[object]);
-        let [readers, writers] =
-            mailbox.map(|mailbox| [mailbox.readers.all(), mailbox.writers.all()]).unwrap_or_default();
+        let [readers, writers] = mailbox.map_or_default(|mailbox| [mailbox.readers.all(), mailbox.writers.all()]);
         [(Line::readers(object), readers), (Line::writers(object), writers)]
     }
 

@@ -149,7 +149,7 @@ impl Walks<'_, '_, '_> {
             if can_return.is_none() {
                 // A walk that was cut short speaks against a dead end, but it has not returned.
                 let has_returned = !self.is_dead(&Position::default(), goal) && has_ever_returned();
-                *can_return = Some(has_returned).filter(|_| !self.meter.is_spent());
+                *can_return = (!self.meter.is_spent()).then_some(has_returned);
             }
             if !(*can_return)? {
                 return if is_locked_out { self.confirm(end, goal) } else { self.hang(end) };

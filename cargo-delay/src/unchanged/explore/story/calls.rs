@@ -212,8 +212,7 @@ impl Call {
         let is_runtime = |frame: &&Frame| own.is_empty() && !matches!(frame.code, Code::Crate | Code::Drop);
         let called = || below.iter().rev().copied().skip_while(is_runtime).filter(|frame| !is_timeout(frame));
         let is_manager = manager.is_some();
-        let symbol =
-            called().find(|frame| describe(frame).is_some()).map(|frame| frame.symbol.clone()).unwrap_or_default();
+        let symbol = called().find(|frame| describe(frame).is_some()).map_or_default(|frame| frame.symbol.clone());
         let (callee, name) = manager
             .or(of_path)
             .or_else(|| called().find_map(describe))

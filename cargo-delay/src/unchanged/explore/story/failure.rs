@@ -18,7 +18,7 @@ impl Story<'_> {
     pub(super) fn explain_panic(&self, panic: &Event) -> Explained {
         let (place, message) = self.panic(panic);
         let mut lines = message.lines().enumerate().map(|(rank, line)| Part { text: line.to_owned(), rank });
-        let message = lines.next().map(|first| first.text).unwrap_or_default();
+        let message = lines.next().map_or_default(|first| first.text);
         (
             Violation::Panic { task: who(panic).to_owned(), message },
             lines.chain([format!("  at {place}").into()]).collect(),

@@ -36,7 +36,7 @@ impl Story<'_> {
 
     /// An indented sentence about a `line`, after a `label`.
     fn evidence(&self, label: &str, line: &Line<'_>) -> Part {
-        let place = self.place(line).map(|place| format!(", at {place}")).unwrap_or_default();
+        let place = self.place(line).map_or_default(|place| format!(", at {place}"));
         format!("  {label}{} {}{place}", line.task, line.text).into()
     }
 

@@ -142,12 +142,7 @@ impl<'a> Story<'a> {
         let deviations =
             self.lines.iter().filter(|line| line.event.kind == Kind::Deviation && !schedule.deviations.is_empty());
         let of_deviation = |line: &Line<'_>| {
-            format!(
-                "{} {}{}",
-                line.task,
-                line.text,
-                self.place(line).map(|it| format!(", at {it}")).unwrap_or_default()
-            )
+            format!("{} {}{}", line.task, line.text, self.place(line).map_or_default(|it| format!(", at {it}")))
         };
         let names: Vec<String> =
             schedule.injections().iter().map(of_fault).chain(deviations.map(of_deviation)).collect();

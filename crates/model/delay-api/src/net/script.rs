@@ -196,7 +196,7 @@ impl<M> View<Held<M>> for Letter<M> {
     }
 
     fn text(&self, held: &Held<M>) -> String {
-        held.parcel.value.as_ref().map(|envelope| self.text(envelope)).unwrap_or_default()
+        held.parcel.value.as_ref().map_or_default(|envelope| self.text(envelope))
     }
 
     fn source(&self, held: &Held<M>) -> Option<&'static str> {

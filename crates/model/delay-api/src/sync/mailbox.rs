@@ -71,7 +71,7 @@ impl<T, V: View<T>> Core<T, V> {
         if kind.is_networked {
             context.apply(Op::Mailbox(object, MailboxOp::JoinNetwork(view.copies())));
         }
-        let place = context.labels.creation.map(Origin::of).unwrap_or_default();
+        let place = context.labels.creation.map_or_default(Origin::of);
         context.labels.name_object(object, kind.word, name.map(Into::into));
         Arc::new(Self {
             object,

@@ -245,6 +245,21 @@ impl<T> RwLock<T> {
         }
     }
 
+    /// As [`RwLock::blocking_read`], for a guard that keeps the lock.
+    ///
+    /// # Panics
+    /// In an async task, outside `block_in_place`.
+    #[track_caller]
+    pub fn blocking_read_owned(self: Arc<Self>) -> OwnedRwLockReadGuard<T> {
+        match &self.control.side {
+            Side::Controlled(_) => backend::block_on(self.read_owned()),
+            Side::Tokio(()) => {
+                let guard = Arc::clone(&self.value).blocking_read_owned();
+                OwnedRwLockReadGuard { inner: Guarded::new(guard, None, self.control.payload(), Access::Read) }
+            }
+        }
+    }
+
     /// Waits for the lock, to write. A scheduling point.
     #[track_caller]
     pub fn write(&self) -> impl Future<Output = RwLockWriteGuard<'_, T>> + use<'_, T> {
@@ -311,6 +326,21 @@ impl<T> RwLock<T> {
             Side::Tokio(()) => {
                 let guard = self.value.blocking_write();
                 RwLockWriteGuard { inner: Guarded::new(guard, None, self.control.payload(), Access::Write) }
+            }
+        }
+    }
+
+    /// As [`RwLock::blocking_write`], for a guard that keeps the lock.
+    ///
+    /// # Panics
+    /// In an async task, outside `block_in_place`.
+    #[track_caller]
+    pub fn blocking_write_owned(self: Arc<Self>) -> OwnedRwLockWriteGuard<T> {
+        match &self.control.side {
+            Side::Controlled(_) => backend::block_on(self.write_owned()),
+            Side::Tokio(()) => {
+                let guard = Arc::clone(&self.value).blocking_write_owned();
+                OwnedRwLockWriteGuard { inner: Guarded::new(guard, None, self.control.payload(), Access::Write) }
             }
         }
     }

@@ -112,6 +112,14 @@ impl<T> SetOnce<T> {
         }
     }
 
+    /// The value, if there is one, to change it in place.
+    pub fn get_mut(&mut self) -> Option<&mut T> {
+        match &mut self.inner {
+            Side::Controlled(cell) => cell.value.get_mut(),
+            Side::Tokio(once) => once.get_mut(),
+        }
+    }
+
     /// Sets the value: immediate.
     ///
     /// # Errors

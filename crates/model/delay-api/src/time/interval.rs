@@ -265,6 +265,25 @@ impl Interval {
         }
     }
 
+    /// When the next tick is due. Inside a controlled execution, this reads the clock.
+    #[track_caller]
+    pub fn deadline(&self) -> Instant {
+        match &self.inner {
+            Side::Controlled(ticking) => {
+                let time = backend::within(ticking.execution, |context| {
+                    let time = match &ticking.next {
+                        Next::Turn { due, .. } => *due,
+                        Next::Timer(timer) => timer.fixed_time(context),
+                    };
+                    context.apply(Op::Clock(ClockOp::See(time)));
+                    time
+                });
+                Instant::deadline(time)
+            }
+            Side::Tokio(interval) => Instant::of_tokio(interval.deadline()),
+        }
+    }
+
     /// The time between ticks.
     pub fn period(&self) -> Duration {
         match &self.inner {

@@ -136,7 +136,7 @@ impl Timer {
         });
     }
 
-    fn fixed_time(&self, context: &Context) -> u64 {
+    pub(super) fn fixed_time(&self, context: &Context) -> u64 {
         self.aside.map_or_else(|| self.time(context), |(deadline, _)| deadline)
     }
 

@@ -86,7 +86,7 @@ impl<'s> Digest<'s> {
             }
             Kind::Pause(Stall { process, lasts, until, after, .. }) => {
                 let site = after.and_then(|at| self.story.events[at].user_site());
-                let after = site.map(|site| format!(" after {}", short(&place(site)))).unwrap_or_default();
+                let after = site.map_or_default(|site| format!(" after {}", short(&place(site))));
                 let until = until.map_or("the end".to_owned(), |step| format!("step {step}"));
                 if lasts.is_zero() {
                     ("order", format!("{process} lets others go first{after}, until {until}"))

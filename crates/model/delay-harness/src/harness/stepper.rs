@@ -40,7 +40,7 @@ pub(super) fn step_through(live: &mut Live<'_>, path: &[Choice], story: &Story, 
             return;
         }
         let step = next_step(live);
-        let next = story.events.iter().find(|event| event.step == step).map(sentences::sentence).unwrap_or_default();
+        let next = story.events.iter().find(|event| event.step == step).map_or_default(sentences::sentence);
         say(&format!("stopped before step {step} of {}: {next}\n", path.len()));
         if platform::break_into_debugger() {
             target = u64::MAX;

@@ -116,7 +116,7 @@ impl Story {
     /// The effects and the causes in the chain of causes, the latest first. Of the rounds of a retry loop only the last is kept.
     fn distinct_hops(&self) -> (Vec<usize>, Vec<usize>) {
         let events = &self.events;
-        let mut hops = self.violation.as_ref().map(|violation| causes::hops(events, violation)).unwrap_or_default();
+        let mut hops = self.violation.as_ref().map_or_default(|violation| causes::hops(events, violation));
         // What has led to a message is of interest too if a fault hits it.
         let sends =
             (0..events.len()).rev().filter(|at| events[*at].is_fault()).filter_map(|at| causes::send_of(events, at));

@@ -90,7 +90,7 @@ pub fn replay(live: &mut Live<'_>, explorer: &AnyExplorer, trace: &Trace, meter:
         // What it does after it has left the trace says nothing; the schedule stays the one that was asked for.
         now.schedule.clone_from(&trace.schedule);
     }
-    now.violation = violation.as_ref().map(Violation::lines).unwrap_or_default();
+    now.violation = violation.as_ref().map_or_default(Violation::lines);
     now.steps = live.path().len() as u64;
     now.delays = now.schedule.iter().map(|deviation| u64::from(deviation.delays)).sum();
     let (story, events) = (Story::of(live, &deviations), live.events().iter().map(Event::with_text).collect());

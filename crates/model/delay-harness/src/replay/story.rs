@@ -88,8 +88,7 @@ impl Story {
         let chain = violation
             .as_ref()
             .filter(|_| live.is_narrated())
-            .map(|violation| causes::chain(&events, violation))
-            .unwrap_or_default();
+            .map_or_default(|violation| causes::chain(&events, violation));
         Self {
             is_timed_out: matches!(violation, Some(Violation::Panic { .. } | Violation::Error { .. }))
                 && has_body_timed_out(live),
@@ -119,7 +118,7 @@ impl Story {
         let event =
             |(at, event): (usize, &Event)| event::Event { sent: causes::sent_at(&self.events, at), ..event.into() };
         Notes {
-            head: Report::from(&*self.violation.as_ref().map(Violation::to_string).unwrap_or_default()),
+            head: Report::from(&*self.violation.as_ref().map_or_default(Violation::to_string)),
             chosen: self.turns.iter().map(|turn| turn.process.clone()).collect(),
             events: self.events.iter().enumerate().map(event).collect(),
             monitors: self.monitors.clone(),

@@ -81,7 +81,7 @@ pub(super) fn uses_short_value(
     }
     if let Some(mut probe) = driver.with_usual_responses(&schedule)?.filter(|_| !settings.has(Switch::EarlyRequest)) {
         for usual in probe.usual_messages[2 * first + 1..2 * second].iter_mut().step_by(2) {
-            *usual = response(usual).map(|it| Text::of_bytes(&changes.apply(it))).unwrap_or_default();
+            *usual = response(usual).map_or_default(|it| Text::of_bytes(&changes.apply(it)));
         }
         // No service has given those responses, so the outcome is not judged.
         let calls = driver.runner.run(&probe, driver.budget.limits(Duration::MAX))?.calls;

@@ -47,8 +47,7 @@ impl Sim {
                     .devices
                     .race
                     .held_request(request)
-                    .map(|held| Caller { sim, index: caller }.send_request(&held))
-                    .unwrap_or_default();
+                    .map_or_default(|held| Caller { sim, index: caller }.send_request(&held));
                 sim.devices.race.end_call(sim.scheduler, caller, &response);
             }
             if caller == 0 {

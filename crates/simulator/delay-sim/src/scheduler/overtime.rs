@@ -10,8 +10,9 @@
 use super::Scheduler;
 use crate::wire::{Fact, IDLE_STEPS};
 
-/// Overtime has a quarter of the execution's steps, within these limits.
-const STEPS_MIN: u32 = 100_000;
+/// Overtime has a quarter of the execution's steps, within these limits. After a leap, an `Interval` makes up for its missed ticks,
+/// and tokio can run about 8,000 of those before it looks at other timers. The minimum leaves room for that.
+const STEPS_MIN: u32 = 250_000;
 const STEPS_MAX: u32 = 1_000_000;
 
 /// Each leap adds a fortieth to the time, so that timers keep their order. From a second, they lead to a year.

@@ -199,7 +199,7 @@ impl Schedule {
     pub fn request(&self, limits: Limits) -> String {
         let mut fields = vec![limits.to_string(), self.settings.to_string(), self.seed.to_string()];
         fields.push(self.sweep.iter().map(|visit| visit.to_string() + " ").collect());
-        fields.push(self.draw.map(|draw| draw.to_string()).unwrap_or_default());
+        fields.push(self.draw.map_or_default(|draw| draw.to_string()));
         fields.push(self.usual_messages.len().to_string());
         fields.extend(self.usual_messages.iter().map(ToString::to_string));
         fields.extend(self.deviations.iter().map(ToString::to_string));

@@ -77,7 +77,7 @@ impl Solving {
     }
 
     pub(crate) fn way(&self) -> Vec<Term> {
-        self.supposed.last().map(|supposed| supposed.way.clone()).unwrap_or_default()
+        self.supposed.last().map_or_default(|supposed| supposed.way.clone())
     }
 }
 

@@ -50,7 +50,7 @@ impl<const KEY: usize, const WORDS: usize> Slots<KEY, WORDS> {
     /// That many slots with the keys that have these [`Slots::words`]. They must be within [`Slots::limit`].
     pub fn again(slots: usize, words: &[u64]) -> Self {
         let mut slots = Self::new(slots);
-        let keys = words.chunks_exact(WORDS);
+        let keys = words.as_chunks::<WORDS>().0.iter();
         slots.put(keys.map(|key| std::array::from_fn(|word| if word == 0 { not_zero(key[0]) } else { key[word] })));
         slots
     }

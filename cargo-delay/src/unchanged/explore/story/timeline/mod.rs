@@ -109,7 +109,7 @@ impl<'a> Story<'a> {
         let (filter, mut last_log) = (LogFilter::from_environment(), None);
         let has_logs = self.activities().iter().any(|it| it.act == Act::Log);
         let panic = self.events.last().filter(|it| it.kind == Kind::Panic);
-        let message = &panic.map(|it| self.execution.panic_text(it).1).unwrap_or_default();
+        let message = &panic.map_or_default(|it| self.execution.panic_text(it).1);
         let ranking = Ranking {
             execution: self.execution,
             activities: self.activities(),
@@ -245,10 +245,7 @@ impl<'a> Story<'a> {
             let (text, now) = (wording.row(row, columns.max(SENTENCE_COLUMNS_MIN)), first.time * MILLISECOND);
             let place = Some(place).filter(|place| !place.is_empty());
             let line = if is_turning_point(first) {
-                report::Row::Turn {
-                    now: Some(now),
-                    text: text + &place.map(|it| format!(", at {it}")).unwrap_or_default(),
-                }
+                report::Row::Turn { now: Some(now), text: text + &place.map_or_default(|it| format!(", at {it}")) }
             } else {
                 let (process, action, is_cause) = (
                     wording.host(first).to_owned(),

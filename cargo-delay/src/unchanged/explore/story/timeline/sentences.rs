@@ -136,7 +136,7 @@ impl<'a> Wording<'a> {
     fn maker(&self, activity: &Activity) -> String {
         let symbols: HashSet<_> = self.senders.values().map(|it| &it.symbol).collect();
         let sender = self.sender(activity).filter(|it| !it.symbol.is_empty() && symbols.len() > 1);
-        sender.map(|it| format!(" (made by {})", short_name(&it.symbol))).unwrap_or_default()
+        sender.map_or_default(|it| format!(" (made by {})", short_name(&it.symbol)))
     }
 
     /// The bytes of some consecutive writes. Binary data also gets the name of the function that has written it.

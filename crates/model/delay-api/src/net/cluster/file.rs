@@ -95,7 +95,7 @@ impl Cluster {
             fs::read_to_string(path).map_err(|error| ClusterError::Unreadable { path: path.to_owned(), error })?;
         let in_file = |error| ClusterError::InFile { path: path.to_owned(), error: Box::new(error) };
         let cluster: Self = text.parse().map_err(in_file)?;
-        Ok(Self { base: path.parent().map(Path::to_owned).unwrap_or_default(), ..cluster })
+        Ok(Self { base: path.parent().map_or_default(Path::to_owned), ..cluster })
     }
 
     /// A cluster without nodes.

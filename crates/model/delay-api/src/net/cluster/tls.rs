@@ -42,6 +42,10 @@ impl<T> Secured<T> {
             let path = path.to_owned();
             move |problem: String| ClusterError::Tls { path, problem }
         };
+        #[expect(
+            deprecated,
+            reason = "ring has no post-quantum key exchange, but is much quicker to build than aws-lc"
+        )]
         let provider = Arc::new(ring::default_provider());
         let mut roots = RootCertStore::empty();
         for certificate in certificates(&files.authority)? {

@@ -90,7 +90,7 @@ pub(super) fn count_lines(mut sampler: Sampler<'_, '_>) -> Reach {
     while left_out.is_some() && tally.executions < enumerated + COUNTED_MAX && sampler.sample().is_some() {
         tally.add(&sampler);
     }
-    let within = sampler.max_delays.map(|most| format!(" within {}", count(most.into(), "delay"))).unwrap_or_default();
+    let within = sampler.max_delays.map_or_default(|most| format!(" within {}", count(most.into(), "delay")));
     let mut counted = match left_out {
         None if enumerated == 1 => format!("the only execution{within}"),
         None => format!("all {}{within}", count(enumerated, "execution")),

@@ -45,7 +45,7 @@ pub(super) fn difference(mut sampler: Sampler<'_, '_>) -> Option<String> {
 pub(in crate::harness) fn first_difference(one: &[Event], other: &[Event]) -> Option<String> {
     let words = |event: Option<&Event>| {
         let Some(event) = event else { return "nothing more".to_owned() };
-        let at = event.user_site().map(|site| format!(" at {}", place(site))).unwrap_or_default();
+        let at = event.user_site().map_or_default(|site| format!(" at {}", place(site)));
         format!("{} {}{at}", event.process, event.action.to_string().replace('\n', " "))
     };
     let mut pairs = (0..one.len().max(other.len())).map(|at| (words(one.get(at)), words(other.get(at))));

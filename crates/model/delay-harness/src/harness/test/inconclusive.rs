@@ -49,7 +49,7 @@ impl Run<'_, '_> {
             doubt = Some(strict);
         }
         if let Some(doubt) = doubt {
-            let detail = only_failures.map(|text| format!("\n  {text}")).unwrap_or_default();
+            let detail = only_failures.map_or_default(|text| format!("\n  {text}"));
             coverage = doubt.qualify(&coverage) + &detail;
             match level {
                 Inconclusive::Deny if !is_interrupted && config.expect == Expect::Pass => {

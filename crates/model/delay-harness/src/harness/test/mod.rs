@@ -149,7 +149,7 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
     let coverage = report.map(|report| &report.coverage);
     Finished {
         verdict,
-        coverage: report.map(Report::sentences).unwrap_or_default(),
+        coverage: report.map_or_default(Report::sentences),
         summary: report
             .map(|report| if problem(&report.stop).is_some() { String::new() } else { report.summary() }.into()),
         executions: coverage.map_or(0, |coverage| coverage.totals.executions),
@@ -209,7 +209,7 @@ impl<'b> Run<'_, 'b> {
             Ok(request) => request,
             Err(error) => return self.error(ErrorKind::Invalid, error, None),
         };
-        let overrides = request.as_ref().map(|request| request.overrides.clone()).unwrap_or_default();
+        let overrides = request.as_ref().map_or_default(|request| request.overrides.clone());
         let resolved = match self.resolve(config, &overrides) {
             Ok(resolved) => resolved,
             Err(message) => return self.error(ErrorKind::Invalid, message, None),

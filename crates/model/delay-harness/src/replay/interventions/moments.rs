@@ -58,7 +58,7 @@ impl Moments {
         let event = events.get(events.partition_point(|event| event.step < world.choices()));
         let action = event.map(|event| &event.action);
         let hash = |action: Option<&Action>| {
-            let saved = action.map(Action::saved).unwrap_or_default();
+            let saved = action.map_or_default(Action::saved);
             Fingerprint::of_text(Domain::Part, saved.lines().next().unwrap_or_default())
                 .with(mover.number().into())
                 .short()

@@ -26,7 +26,7 @@ fn start_cluster() {
         Node::start(name, move || {
             let mut endpoint = net.endpoint(name);
             async move {
-                for round in 0.. {
+                for round in 0..=u32::MAX {
                     let peer = endpoint.network().address(NAMES[choose(NAMES.len()).await]);
                     let _ = endpoint.send(peer, round / 2).await;
                     let _ = timeout(Duration::from_millis(100), endpoint.recv()).await;

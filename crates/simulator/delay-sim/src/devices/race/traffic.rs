@@ -73,7 +73,7 @@ impl Traffic {
     fn substitution(&self, scheduler: &Scheduler) -> Substitution {
         let mut substitution = Substitution::default();
         for exchange in self.exchanges.iter().filter(|_| scheduler.follows(Rule::PresentValues)) {
-            let (request, response) = exchange.index.map(|index| usual_exchange(scheduler, index)).unwrap_or_default();
+            let (request, response) = exchange.index.map_or_default(|index| usual_exchange(scheduler, index));
             for (usual, present) in request.zip(exchange.request()).into_iter().chain(response.zip(exchange.response()))
             {
                 substitution.learn(&usual, &present);
@@ -369,7 +369,7 @@ impl Race {
             let request = self.traffic.held.get(&self.slot(slot).1).and_then(|it| Message::request(&it.bytes));
             let call = &mut self.calls[slot];
             (call.source, call.name) = (Source::Request, exchange::name(scheduler, request.as_ref()));
-            call.request = request.map(|it| it.to_text()).unwrap_or_default();
+            call.request = request.map_or_default(|it| it.to_text());
         }
         callers
     }

@@ -242,7 +242,7 @@ impl Kernel {
     /// Moves the connections that wait for `listener` to accept them to the host of that listener.
     pub(super) fn move_backlog(&mut self, listener: usize) {
         let host = self.sockets[listener].host;
-        for waiting in self.sockets[listener].stream.as_ref().map(|stream| stream.queue.clone()).unwrap_or_default() {
+        for waiting in self.sockets[listener].stream.as_ref().map_or_default(|stream| stream.queue.clone()) {
             self.sockets[waiting].host = host;
             let client = self.stream(waiting).other;
             self.sockets[client].peer = self.sockets[client].peer.map(|peer| Endpoint { host, ..peer });

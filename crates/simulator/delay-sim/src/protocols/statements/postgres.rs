@@ -119,7 +119,7 @@ impl Session {
     /// `parameters` are names and values by turns.
     fn start(&mut self, parameters: &[u8]) {
         let words: Vec<&[u8]> = parameters.split(|byte| *byte == 0).collect();
-        let value = |name: &[u8]| words.chunks_exact(2).find(|pair| pair[0] == name).map(|pair| pair[1]);
+        let value = |name: &[u8]| words.as_chunks::<2>().0.iter().find(|pair| pair[0] == name).map(|pair| pair[1]);
         self.database = mix_bytes(0, value(b"database").or_else(|| value(b"user")).unwrap_or_default());
         self.has_timeout = String::from_utf8_lossy(parameters).contains("_timeout");
         (self.has_started, self.unanswered) = (true, 1);

@@ -162,7 +162,7 @@ fn file_step(scheduler: &Scheduler) -> Option<usize> {
 pub(crate) fn narrate_sync(scheduler: &mut Scheduler, path: Option<&Path>) {
     let host = scheduler.disk_host();
     if let Some(timeline) = scheduler.timeline().filter(|_| host != 0) {
-        timeline.add(Act::Sync, (host, host), &path.map(shown).unwrap_or_default());
+        timeline.add(Act::Sync, (host, host), &path.map_or_default(shown));
     }
 }
 
