@@ -92,7 +92,7 @@ pub(crate) fn results(journal: &Journal, options: &Options) -> String {
         let runs = SEARCHES.map(|(search, _)| journal.get(&key(name, size, search)));
         let cell = |run: Run| {
             let more = if matches!(run.end, End::Time | End::Memory | End::Died) { "> " } else { "" };
-            let mishap = run.mishap().map(|words| format!(", {words}")).unwrap_or_default();
+            let mishap = run.mishap().map_or_default(|words| format!(", {words}"));
             format!("{more}{}, {}{mishap}", short(Cost::Tries, run.schedules as f64), short(Cost::Seconds, run.seconds))
         };
         let mut branches: Vec<_> =

@@ -111,7 +111,7 @@ fn split_steps_are_followed() {
                 }
             });
         }
-        assert!([rx.recv().await, rx.recv().await] != [Some(2), Some(0)]);
+        assert_ne!([rx.recv().await, rx.recv().await], [Some(2), Some(0)]);
     };
     assert_fails(&after_edit(Checker::new(), body));
 }
@@ -156,7 +156,7 @@ fn a_deviation_is_judged_by_leaving_it_out() {
     let body = async || {
         let (_, second, third) = (choose(2).await, choose(2).await, choose(2).await);
         assert!(second == 1, "another failure");
-        assert!(third == 0);
+        assert_eq!(third, 0);
     };
     let (erased, interrupted, explorer) =
         (Erased(&body), AtomicBool::new(false), AnyExplorer::Rr(RoundRobin::default()));

@@ -160,7 +160,7 @@ fn two_explicit_choices_at_once_are_refused() {
     let report = Checker::new().check(|| async {
         tokio::select! { _ = choose(3) => {}, _ = choose(2) => {} }
     });
-    let said = report.failure.map(|failure| failure.violation.to_string()).unwrap_or_default();
+    let said = report.failure.map_or_default(|failure| failure.violation.to_string());
     assert!(said.contains("waits for two explicit choices at once"), "{said}");
 }
 

@@ -148,7 +148,7 @@ fn no_pass_is_claimed_without_one() {
         &["to blame; 2 nearby executions failed too"],
     );
     let endless = report(Checker::new().mode(Mode::Ses).max_steps(50), async || {
-        assert!(choose(2).await == 0);
+        assert_eq!(choose(2).await, 0);
         loop {
             task::yield_now().await;
         }
@@ -187,7 +187,7 @@ fn a_failure_that_shows_once_after_the_search_is_no_pass() {
         let runs = AtomicU32::new(0);
         let checked = Checker::new().mode(Mode::Ses).check(async || {
             flip().await;
-            assert!(runs.fetch_add(1, Relaxed) != failing);
+            assert_ne!(runs.fetch_add(1, Relaxed), failing);
         });
         (checked.stop, runs.into_inner())
     };

@@ -4,7 +4,7 @@ use delay::{Checker, Report, sync::mpsc, task};
 use std::{thread, time::Duration};
 
 fn title(report: &Report) -> String {
-    report.failure.as_ref().map(|failure| failure.violation.to_string()).unwrap_or_default()
+    report.failure.as_ref().map_or_default(|failure| failure.violation.to_string())
 }
 
 #[test]

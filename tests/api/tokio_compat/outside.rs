@@ -146,7 +146,7 @@ fn a_panic_in_a_task_is_a_violation() {
         delay::task::spawn(async { panic!("for a reason") }).await.map(|()| 0).is_err()
     });
     assert!(violations.iter().all(|violation| matches!(violation, Violation::Panic { .. })), "{violations:?}");
-    assert!(!violations.is_empty());
+    assert!(!violations.is_empty(), "no schedule fails");
 }
 
 #[test]

@@ -63,7 +63,7 @@ fn a_disjunction_keeps_both_sides() {
     let report = SES.check(|| async {
         let x: Sym<u8> = input("x");
         assume(|| x == 3 || x > 250);
-        assert!(x == 3);
+        assert_eq!(x, 3);
     });
     assert_eq!(inputs(&report), "x = 251");
 }

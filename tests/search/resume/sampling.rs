@@ -85,6 +85,6 @@ fn samples_from_a_frontier_go_on_from_the_same_frontier() {
     assert!(text.contains("visited so far") && text.contains("at which the search had stopped"), "{text}");
     let (stopped, took) = in_parts(settings, 150, Some(60));
     assert!(took > 1, "{took}");
-    assert!(stopped.end() == whole.end());
+    assert_eq!(stopped.end(), whole.end());
     assert_eq!(stopped.outcome.coverage.sentences(stopped.stop()), text);
 }

@@ -96,7 +96,7 @@ fn it_goes_on_from_whatever_was_saved_on_the_way() {
     assert!(often.end() == whole.end(), "to be saved changes nothing");
     for saved in often.saved {
         let later = subject.search(None, Duration::MAX, Some(saved));
-        assert!(later.end() == whole.end());
+        assert_eq!(later.end(), whole.end());
     }
 }
 
@@ -121,7 +121,7 @@ fn several_workers_go_on_from_what_several_had_left() {
         for saved in often.saved {
             for subject in [several, one] {
                 let later = subject.search(None, Duration::MAX, Some(saved.clone()));
-                assert!(visited(&later) == whole);
+                assert_eq!(visited(&later), whole);
             }
         }
     }
@@ -138,7 +138,7 @@ fn more_memory_goes_on_from_less_and_less_leaves_what_was_saved_as_it_is() {
     assert_eq!(small.outcome.stop, Stop::Memory);
     let from = small.saved.last().cloned();
     let larger = within(1 << 20).search(None, Duration::MAX, from.clone());
-    assert!(visited(&larger) == visited(&within(1 << 20).whole()));
+    assert_eq!(visited(&larger), visited(&within(1 << 20).whole()));
     let less = within(4 << 10).search(None, Duration::MAX, from);
     assert!(less.outcome.stop == Stop::Memory && less.saved.is_empty());
     assert_eq!(less.outcome.coverage.states, small.outcome.coverage.states);
@@ -258,7 +258,7 @@ fn a_larger_bound_goes_on_from_a_smaller_one() {
     let small = within(Some(2)).whole();
     assert_eq!(small.outcome.stop, Stop::Delays);
     let larger = within(Some(5)).search(None, Duration::MAX, small.saved.last().cloned());
-    assert!(larger.end() == within(Some(5)).whole().end());
+    assert_eq!(larger.end(), within(Some(5)).whole().end());
     let again = within(Some(5)).search(None, Duration::MAX, larger.saved.last().cloned());
     assert!(again.end() == larger.end(), "what has come to its end says so again");
 }

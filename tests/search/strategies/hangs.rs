@@ -117,7 +117,7 @@ impl Keepalive {
             read_clock();
             let (sender, receiver) = mpsc::unbounded_channel();
             task::spawn(async move {
-                for number in 0.. {
+                for number in 0..u64::MAX {
                     if number < heartbeats {
                         let _ = sender.send(());
                     }

@@ -21,7 +21,7 @@ fn start_sender(net: &Network<u32>, name: &'static str) {
         let net = net.clone();
         async move {
             let endpoint = net.endpoint(name);
-            for number in 0.. {
+            for number in 0..u32::MAX {
                 _ = endpoint.send(net.address("watcher"), number).await;
                 sleep(TICK).await;
             }

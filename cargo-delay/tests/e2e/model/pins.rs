@@ -110,7 +110,7 @@ fn insta_writes_pins_when_asked_and_cannot_make_a_failure_pass() {
         project.outcome(command)
     };
     test(&[("INSTA_UPDATE", "auto"), ("CI", "1")]).ends_with(100).does_not_say("accepted");
-    assert!(project.pins().is_empty());
+    assert_eq!(project.pins(), [""; 0]);
 
     let trace = Project::trace("forced", "forced__elects");
     let keep = || project.delay(&["pin", trace.to_str().unwrap()]);

@@ -78,7 +78,7 @@ fn a_mistake_in_the_set_up_is_never_pinned() {
     PROJECT.outcome(command).ends_with(100).does_not_say("cargo delay pin");
     let trace = Project::trace("doubtful", "doubtful__mistake_spins");
     PROJECT.delay(&["pin", trace.to_str().unwrap()]).ends_with(96).says(&["a mistake in the test's set-up"]);
-    assert!(PROJECT.pins().is_empty());
+    assert_eq!(PROJECT.pins(), [""; 0]);
 }
 
 #[test]

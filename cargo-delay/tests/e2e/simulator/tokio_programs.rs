@@ -180,5 +180,5 @@ fn a_package_without_delay_keeps_its_files_and_can_pin() {
         "pin --prune",
     ]);
     project.delay(&["pin", "--prune"]).ends_with(0);
-    assert!(project.pins().is_empty());
+    assert_eq!(project.pins(), [""; 0]);
 }

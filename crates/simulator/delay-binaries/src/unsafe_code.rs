@@ -62,6 +62,6 @@ mod tests {
         ] {
             assert_eq!(!atomic_assembly(source).is_empty(), expected, "{source}");
         }
-        assert_eq!(atomic_assembly("asm!(\"nop\");\nasm!(\n\"mfence\"\n);\n"), [2..=4]);
+        assert_eq!(atomic_assembly("asm!(\"nop\");\nasm!(\n\"mfence\"\n);\n"), [RangeInclusive::new(2, 4)]);
     }
 }

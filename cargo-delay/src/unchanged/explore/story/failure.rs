@@ -3,7 +3,7 @@
 use super::{
     NEEDS_VARIABLES, Story, outcome,
     page::Part,
-    violation::{Explained, PANIC_IN, Violation, lines},
+    violation::{Explained, PANIC_IN, Violation, lines, without_duration},
 };
 use delay_binaries::code_map;
 use delay_driver::execution::{Execution, Failure, Outcome};
@@ -112,7 +112,7 @@ impl Story<'_> {
         let is_local = self.first_panic.is_some_and(|panic| panic.task != panic.process);
         let essence = |title: &String| {
             let message = title.strip_prefix(PANIC_IN).and_then(|rest| rest.split_once(": ")).filter(|_| is_local);
-            normalised(message.map_or(title, |(_, message)| message))
+            normalised(message.map_or(without_duration(title), |(_, message)| message))
         };
         self.without_values().first().map(|(violation, _)| essence(&violation.saved())) == title.map(essence)
     }

@@ -6,6 +6,8 @@ use delay_formats::wording::shown;
 /// Begins the title of a panic. The name of its task follows.
 pub(super) const PANIC_IN: &str = "panic in ";
 
+const ENDLESS: &str = "the test does not end";
+
 /// How an execution has failed. A report and a trace each begin with one line about this value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Violation {
@@ -42,9 +44,7 @@ impl Violation {
             Self::Overflow { task } => format!("{task} overflows its stack"),
             Self::FreedMemory => "the test uses freed memory".to_owned(),
             Self::Deadlock => "deadlock: all tasks wait, and no timer is set".to_owned(),
-            Self::Endless { seconds } => {
-                format!("the test does not end: it still runs after {seconds} s of virtual time")
-            }
+            Self::Endless { seconds } => format!("{ENDLESS}: it still runs after {seconds} s of virtual time"),
             Self::Signal(signal) => format!("the test is killed by signal {signal}"),
             Self::UnjoinedPanic => "a task panics".to_owned(),
             Self::Error(error) => error.iter().fold("the test fails".to_owned(), |title, error| title + ": " + error),
@@ -56,6 +56,12 @@ impl Violation {
     pub(super) fn sentence(&self) -> String {
         shown(self.saved())
     }
+}
+
+/// Removes the virtual time from the saved `title` of a hang. That time depends on how many steps the libraries take, so an update of
+/// tokio changes it although the failure is the same.
+pub(super) fn without_duration(title: &str) -> &str {
+    if title.starts_with(ENDLESS) { ENDLESS } else { title }
 }
 
 /// A violation, and the lines that follow its own.
@@ -73,6 +79,16 @@ pub(super) fn lines(violations: &[Explained], form: fn(&Violation) -> String) ->
 #[cfg(test)]
 mod tests {
     use super::{Violation::*, *};
+
+    #[test]
+    fn a_hang_is_the_same_failure_after_any_time() {
+        let are_same =
+            |one: Violation, other: Violation| without_duration(&one.saved()) == without_duration(&other.saved());
+        let panic = |message: &str| Panic { task: "main".to_owned(), message: message.to_owned() };
+        assert!(are_same(Endless { seconds: 1789 }, Endless { seconds: 1828 }));
+        assert!(!are_same(Endless { seconds: 1789 }, Deadlock));
+        assert!(!are_same(panic("the test does not end: 1"), panic("the test does not end: 2")));
+    }
 
     /// Released versions have saved these lines in pins.
     #[test]

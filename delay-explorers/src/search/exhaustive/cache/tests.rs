@@ -61,7 +61,7 @@ fn a_table_is_made_again_of_its_words() {
         let (table, values) = (Table::<1, 1>::new(&memory), Table::<2, 3>::new(&memory));
         let keys = random(3, many);
         for key in &keys {
-            assert!(table.access().insert([*key]) != Inserted::Full);
+            assert_ne!(table.access().insert([*key]), Inserted::Full);
             values.access().raise([*key, 7], 5 + key % 3);
         }
         let (again, values_again) = (
