@@ -30,7 +30,7 @@
 //! - A library's metadata has a hash of each dependency, and no trace of a remapped path. Used by: `model/watch/reuse.rs`. Check:
 //!   `a_second_project_reuses_the_engine_unless_an_input_differs`.
 //! - The precompiled std has frame pointers. Used by: `crates/simulator/delay-sim/src/machine/stack.rs`. Check: none of its own.
-//! - Symbols are in the format `v0`. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check:
+//! - Symbol names use Rust's `v0` mangling. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check:
 //!   `a_method_is_named_after_the_module_that_has_its_code`, on fixed symbols; none at run time.
 //! - Drop glue is `core::ptr::drop_glue`. Used by: `crates/simulator/delay-binaries/src/symbols.rs`. Check: run-time:
 //!   `crates/simulator/delay-binaries/src/hooks.rs` refuses the binary.
@@ -84,7 +84,8 @@
 //!   `model/watch/reuse.rs`. Check: `a_second_project_reuses_the_engine_unless_an_input_differs`.
 //! - Test binaries are below the target's directory in the build directory. Used by: `unchanged/build/mod.rs`. Check: run-time: a note
 //!   that the binary is left out.
-//! - Cargo's messages name each library and its files. Those are not beside the test binary. Used by: `build/mod.rs`.
+//! - A test binary is in `PROFILE/build/PACKAGE/HASH/out`. Used by: `build/mod.rs`, for the library path. Check: none of its own.
+//! - Cargo's messages name each library and its files. Those files are not beside the test binary. Used by: `build/mod.rs`.
 //!   Check: `the_build_and_the_variables_are_those_of_cargo_test`.
 //! - A call that is too long arrives as one `@FILE`. Used by: `build/wrapper.rs`. Check:
 //!   `a_call_that_is_too_long_arrives_in_a_file_and_leaves_in_one`, without cargo.

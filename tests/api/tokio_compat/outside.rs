@@ -108,7 +108,7 @@ outside! {
 
     async fn missed_ticks() {
         pause();
-        // The clock stops at any fraction of a millisecond, and a sleep moves it to a whole one.
+        // `pause` stops the clock between two milliseconds. This sleep aligns the clock, so both runs measure the same times.
         time::sleep(Duration::from_millis(1)).await;
         let mut seen = Vec::new();
         for behavior in [MissedTickBehavior::Burst, MissedTickBehavior::Delay, MissedTickBehavior::Skip] {

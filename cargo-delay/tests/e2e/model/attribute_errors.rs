@@ -1,4 +1,4 @@
-//! What the attribute refuses, one rule a file of `delay-macros/tests/ui`: the errors as rustc 1.100 prints them.
+//! Checks the compile errors of the attribute, as rustc 1.100 prints them. Each file in `delay-macros/tests/ui` breaks one rule.
 //!
 //! Not by trybuild, which would compile the engine and its dependencies once more.
 

@@ -1,6 +1,7 @@
 //! Gives a function the same name with every compiler, as far as its symbol allows.
 //!
-//! Names decide whose code a function is, and saved traces hold them. So all are written as Rust 1.95 writes them.
+//! Names decide whose code a function is, and saved traces hold them. The first traces were saved with Rust 1.95, so all
+//! names keep the spelling of that release.
 //!
 //! From Rust 1.97 on, symbols are in the format `v0`, which has the types of each instance of a generic function. There, std's
 //! `into_future` for a future of the user's is `<shop::Order as IntoFuture>::into_future`, and would count as the user's code.

@@ -245,10 +245,10 @@ impl<T> RwLock<T> {
         }
     }
 
-    /// As [`RwLock::blocking_read`], for a guard that keeps the lock.
+    /// Blocks the thread until it has shared access. The guard holds the `Arc`, so it borrows nothing.
     ///
     /// # Panics
-    /// In an async task, outside `block_in_place`.
+    /// If an async task calls this method outside `block_in_place`.
     #[track_caller]
     pub fn blocking_read_owned(self: Arc<Self>) -> OwnedRwLockReadGuard<T> {
         match &self.control.side {
@@ -330,10 +330,10 @@ impl<T> RwLock<T> {
         }
     }
 
-    /// As [`RwLock::blocking_write`], for a guard that keeps the lock.
+    /// Blocks the thread until it has exclusive access. The guard holds the `Arc`, so it borrows nothing.
     ///
     /// # Panics
-    /// In an async task, outside `block_in_place`.
+    /// If an async task calls this method outside `block_in_place`.
     #[track_caller]
     pub fn blocking_write_owned(self: Arc<Self>) -> OwnedRwLockWriteGuard<T> {
         match &self.control.side {

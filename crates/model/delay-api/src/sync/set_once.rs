@@ -112,7 +112,7 @@ impl<T> SetOnce<T> {
         }
     }
 
-    /// The value, if there is one, to change it in place.
+    /// Returns a mutable reference to the value, or `None` if no value is set.
     pub fn get_mut(&mut self) -> Option<&mut T> {
         match &mut self.inner {
             Side::Controlled(cell) => cell.value.get_mut(),

@@ -10,8 +10,8 @@
 use super::Scheduler;
 use crate::wire::{Fact, IDLE_STEPS};
 
-/// Overtime has a quarter of the execution's steps, within these limits. After a leap, an `Interval` makes up for its missed ticks,
-/// and tokio can run about 8,000 of those before it looks at other timers. The minimum leaves room for that.
+/// An execution that reaches its limit on steps gets a quarter more, within these bounds. When the clock is set forward, an `Interval`
+/// fires all its missed ticks, and tokio can run about 8,000 of those before it checks other timers. The minimum leaves room for that.
 const STEPS_MIN: u32 = 250_000;
 const STEPS_MAX: u32 = 1_000_000;
 
