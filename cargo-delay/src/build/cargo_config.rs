@@ -33,6 +33,8 @@ pub(crate) struct CargoConfig {
     pub(crate) lockfile: Option<PathBuf>,
     /// The triple that tests are built for.
     pub(crate) target: String,
+    /// True if the user has named that triple, so that cargo puts its outputs into a directory of that name.
+    pub(crate) names_target: bool,
 }
 
 impl CargoConfig {
@@ -59,6 +61,7 @@ impl CargoConfig {
             rustc_wrapper: config.build.rustc_wrapper,
             workspace_wrapper: config.build.rustc_workspace_wrapper,
             target,
+            names_target: is_cross,
         })
     }
 

@@ -65,6 +65,19 @@ pub(crate) fn command(packages: &[OsString], arguments: &CargoArgs, output: &Out
     command
 }
 
+/// The call of `cargo build` that has the options and the environment of a [`command`].
+pub(crate) fn as_build(tests: &Command) -> Command {
+    let mut command = Command::new(tests.get_program());
+    command.arg("build").args(tests.get_args().skip_while(|word| *word != "--no-run").skip(1));
+    for (name, value) in tests.get_envs() {
+        match value {
+            Some(value) => command.env(name, value),
+            None => command.env_remove(name),
+        };
+    }
+    command
+}
+
 /// A call of cargo for a `package` that the command has written. Beside the user's configuration and `options`, the package keeps
 /// its own `target` directory and lockfile, and its warnings are no errors.
 pub(crate) fn own_command(verb: &str, package: &Path, options: Vec<OsString>) -> Command {
@@ -109,6 +122,8 @@ pub(crate) struct Products {
     tests: Vec<Artifact>,
     /// Package and path of each program, for `CARGO_BIN_EXE_*`.
     pub(crate) programs: Vec<Artifact>,
+    /// The examples that were built as programs, and not as tests.
+    pub(crate) examples: Vec<Artifact>,
     /// Of packages with a build script: its variables, and `OUT_DIR`.
     script_variables: BTreeMap<String, Vec<(String, OsString)>>,
     /// Directories of native and dynamic libraries.
@@ -136,6 +151,8 @@ impl Products {
                     self.tests.push(artifact);
                 } else if artifact.target.kind.contains(&TargetKind::Bin) {
                     self.programs.push(artifact);
+                } else if artifact.target.is_example() {
+                    self.examples.push(artifact);
                 }
             }
             Message::CompilerArtifact(artifact) => {

@@ -61,6 +61,11 @@ impl Workspace {
         self.metadata.target_directory.as_std_path()
     }
 
+    /// Where cargo keeps test binaries and intermediate files. That is the target directory, unless `build.build-dir` is set.
+    pub(crate) fn build_directory(&self) -> &Path {
+        self.metadata.build_directory.as_ref().map_or(self.target_directory(), |it| it.as_std_path())
+    }
+
     /// The member with the identity `id`.
     pub(crate) fn package(&self, id: &cargo_metadata::PackageId) -> Option<&Package> {
         self.metadata.packages.iter().find(|package| package.id == *id)

@@ -242,6 +242,15 @@ impl CargoArgs {
         is_named || *all_targets || target.test && (*tests || !self.narrows_targets())
     }
 
+    /// These options with only the examples that `--example` and `--examples` select, if there are any. The profile is named, because
+    /// `cargo build` has another default.
+    pub(crate) fn only_examples(&self) -> Option<Self> {
+        let (TargetArgs { example, examples, .. }, mut only) = (&self.targets, self.clone());
+        only.targets = TargetArgs { example: example.clone(), examples: *examples, ..TargetArgs::default() };
+        (only.compilation.profile, only.compilation.release) = (Some(self.profile().to_owned()), false);
+        (*examples || !example.is_empty()).then_some(only)
+    }
+
     /// Replaces the selection of targets.
     pub(crate) fn select(&mut self, targets: &[&Target]) {
         self.targets = TargetArgs::default();

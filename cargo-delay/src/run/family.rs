@@ -40,11 +40,6 @@ impl Family {
         self.resident
     }
 
-    /// Whether the child had no descendants at the last look.
-    pub(crate) fn is_alone(&self) -> bool {
-        self.members.len() <= 1
-    }
-
     /// Whether a debugger is attached to a member.
     pub(crate) fn is_debugged(&self) -> bool {
         self.members.iter().any(|member| procfs::is_traced(*member))

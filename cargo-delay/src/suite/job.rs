@@ -31,6 +31,7 @@ pub(crate) struct Job {
     pub(crate) map: PathBuf,
     /// The file that lists the workspace's executables, if the build has any.
     pub(crate) executables: Option<PathBuf>,
+    pub(crate) outputs: Outputs,
     /// Of the workspace.
     pub(crate) root: String,
     pub(crate) traces: PathBuf,
@@ -87,6 +88,21 @@ impl Job {
         let Self { package, krate, path, .. } = self.clone();
         TestName { package, krate, path }
     }
+}
+
+/// Where the executables of the build are, and where `cargo test` would have put them.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Outputs {
+    /// The directory below which the build has a directory for each profile.
+    pub(crate) built: PathBuf,
+    /// The counterpart of that directory for the test binaries of `cargo test`.
+    pub(crate) for_tests: PathBuf,
+    /// Its counterpart for binaries and examples.
+    pub(crate) for_programs: PathBuf,
+    /// The binaries and examples of the build.
+    pub(crate) programs: Vec<PathBuf>,
+    /// The path at which `cargo test` would have created a lockfile, and a copy of the one that the build has used.
+    pub(crate) new_lockfile: Option<(PathBuf, PathBuf)>,
 }
 
 /// What to try on one test, and what to make of a finding.

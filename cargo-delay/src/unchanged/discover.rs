@@ -85,6 +85,7 @@ fn tests_of(
             runner: workspace.config.runner(),
             map: map.clone(),
             executables: built.executables.clone(),
+            outputs: built.outputs.clone(),
             root: workspace.root().to_string(),
             traces: workspace.trace_directory(&package),
             package: package.clone(),

@@ -108,6 +108,16 @@ impl Lockfile {
         }
     }
 
+    /// If the user has no lockfile, returns its path and that of a lasting copy of ours. `cargo test` would leave the file in place.
+    pub(super) fn keep_if_new(&self) -> Result<Option<(PathBuf, PathBuf)>, Error> {
+        let (Files { path, before, .. }, copy) = (&self.files, self.files.after.with_extension("lock"));
+        let keep = || {
+            let is_new = fs::read(before)?.is_empty();
+            is_new.then(|| write(&copy, &self.files.read()?).map(|()| (path.clone(), copy.clone()))).transpose()
+        };
+        keep().map_err(|error| Error::File { path: path.clone(), error })
+    }
+
     fn run(&self, words: &[&str], options: &[impl AsRef<OsStr>]) -> Result<(), Error> {
         let (Files { path, after, .. }, mut command) = (&self.files, Command::new(cargo()));
         let unusable = |error| Error::File { path: path.clone(), error };

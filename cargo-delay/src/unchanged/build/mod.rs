@@ -17,7 +17,9 @@ use crate::{
     build::{self, binary::TestBinary, instrument, kind::BuildKind, workspace::Workspace, wrapped::Wrapped},
     cli::{OutputArgs, cargo::CargoArgs},
     exit::error::Error,
+    suite::job::Outputs,
 };
+use cargo_metadata::Artifact;
 use executables::Executables;
 use lockfile::Lockfile;
 use rustc::DIRECTORY_ENV;
@@ -33,6 +35,7 @@ pub(super) struct Built {
     pub(super) binaries: Vec<TestBinary>,
     /// The file that lists the workspace's executables, if the build has any.
     pub(super) executables: Option<PathBuf>,
+    pub(super) outputs: Outputs,
     /// The locked version of tokio, if the binaries have a newer one.
     pub(super) replaced_tokio: Option<String>,
     /// The crates that are optimised. `None` in the build for `--check-memory`, which optimises no crate.
@@ -41,6 +44,19 @@ pub(super) struct Built {
     pub(super) libraries: Vec<String>,
     /// In a build for `--check-memory`: whether std has its hooks, or else why not.
     pub(super) memory_hooks: Option<Result<(), String>>,
+}
+
+/// The outputs of a build that has put these `programs` below the directory `built`.
+fn outputs<'a>(workspace: &Workspace, built: &Path, programs: impl Iterator<Item = &'a Artifact>) -> Outputs {
+    let triple = workspace.config.names_target.then_some(Path::new(&workspace.config.target));
+    let cargos = |directory: &Path| directory.iter().chain(triple.iter().flat_map(|it| it.iter())).collect();
+    Outputs {
+        built: built.to_owned(),
+        for_tests: cargos(workspace.build_directory()),
+        for_programs: cargos(workspace.target_directory()),
+        programs: programs.filter_map(|it| Some(it.executable.clone()?.into())).collect(),
+        new_lockfile: None,
+    }
 }
 
 pub(super) fn build(
@@ -76,6 +92,12 @@ pub(super) fn build(
         kind.with_heartbeat(output, || simulator.build_beside(output, || build::run_cargo(cargo(kind, arguments))))?;
     // The proof comes last, because the probe needs the simulator.
     wrapped.prove(&probe::PROBE, arguments, &[(&optimise::variable(probe::HOT_CRATE), optimise::HOT)])?;
+    let mut examples = products.examples.clone();
+    // With these options, `cargo test` builds an example only as a test. A test that starts the example would find an outdated one.
+    if let Some(only_examples) = arguments.only_examples() {
+        examples.extend(build::run_cargo(build::as_build(&cargo(kind, &only_examples)))?.examples);
+    }
+    let outputs = outputs(workspace, &directory.join("build").join(target), products.programs.iter().chain(&examples));
     let mut binaries = build::binaries(workspace, &products, arguments, |_| true);
     // The unit tests of a macro are built for the host, without the simulator.
     for binary in binaries.extract_if(.., |binary| !binary.path.starts_with(directory.join("build").join(target))) {
@@ -108,6 +130,7 @@ pub(super) fn build(
         hot_crates: (kind == BuildKind::Ordinary).then(|| optimise::listed(directory)),
         libraries,
         executables,
+        outputs: Outputs { new_lockfile: lockfile.keep_if_new()?, ..outputs },
         memory_hooks,
     })
 }

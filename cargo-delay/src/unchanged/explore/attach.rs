@@ -3,7 +3,7 @@
 //! A schedule repeats, so stepping reads an execution that has run already. Only a debugger gets a live one.
 
 use super::{
-    connection,
+    connection::TemporaryDirectory,
     server::{self, print_output},
     session::Session,
 };
@@ -64,7 +64,7 @@ impl Session {
 
     fn debug(&mut self, debugger: &[String], schedule: &Schedule, stop: u32) -> io::Result<ExitCode> {
         let (temporary, limits) = (
-            connection::temporary_directory(&self.driver.runner.scratch)?,
+            TemporaryDirectory::new(&self.driver.runner.scratch)?,
             Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) },
         );
         let mut command = server::simulated(self.job, &self.job.binary, debugger);
@@ -78,7 +78,9 @@ impl Session {
         }
         // Ctrl-C is the debugger's.
         let _ = ctrlc::set_handler(|| ());
+        self.driver.runner.files.begin()?;
         let status = command.env(REQUEST_ENV, schedule.request(limits)).status();
+        self.driver.runner.settle(&mut Execution::default())?;
         let status = status.map_err(|error| io::Error::other(format!("cannot run {}: {error}", debugger[0])))?;
         Ok(status.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
     }

@@ -1,6 +1,6 @@
 //! The pipes to a test binary that runs schedules, and the temporary directory of those schedules.
 
-use super::saved_directory::SavedDirectory;
+use super::{saved_directory::SavedDirectory, user_files::remove_tree};
 use delay_driver::execution::Execution;
 use delay_sim::wire::{Fact, Limits, OUTPUT_ENV, Schedule};
 use std::{
@@ -25,15 +25,31 @@ pub(super) struct Connection {
     /// The file to which a narrated execution prints.
     output: PathBuf,
     /// The test's `TMPDIR`.
-    temporary: TempDir,
+    temporary: TemporaryDirectory,
     /// Those with which that directory was created.
     permissions: fs::Permissions,
     start: Option<Start>,
 }
 
-/// A new `TMPDIR`. All have names of one length, so that executions have the same addresses.
-pub(super) fn temporary_directory(scratch: &Path) -> io::Result<TempDir> {
-    tempfile::Builder::new().prefix("").tempdir_in(scratch)
+/// A `TMPDIR` for the test. It is removed with this value, even if the test has left read-only directories in it.
+pub(super) struct TemporaryDirectory(TempDir);
+
+impl TemporaryDirectory {
+    /// All have names of one length, so that executions have the same addresses.
+    pub(super) fn new(scratch: &Path) -> io::Result<Self> {
+        tempfile::Builder::new().prefix("").disable_cleanup(true).tempdir_in(scratch).map(Self)
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        self.0.path()
+    }
+}
+
+impl Drop for TemporaryDirectory {
+    fn drop(&mut self) {
+        // What is left goes with the run's temporary directory.
+        let _ = remove_tree(self.path());
+    }
 }
 
 /// A process that is killed when this value is dropped.
@@ -48,7 +64,7 @@ impl Drop for Process {
 impl Connection {
     /// Starts the test binary, which stops before its `main`. `scratch` is the temporary directory of the run.
     pub(super) fn open(command: &mut Command, scratch: &Path) -> io::Result<(Process, Self)> {
-        let temporary = temporary_directory(scratch)?;
+        let temporary = TemporaryDirectory::new(scratch)?;
         let permissions = temporary.path().metadata()?.permissions();
         let output = temporary.path().with_extension("output");
         command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
@@ -92,11 +108,11 @@ impl Connection {
     /// Empties the test's `TMPDIR`. What cannot be removed shows as a difference between executions.
     fn empty_directory(&self) -> io::Result<()> {
         // Removing a directory is the slowest call of a short execution, so `TMPDIR` itself stays unless the test has changed it.
-        let is_intact =
-            fs::symlink_metadata(&self.temporary).is_ok_and(|it| it.is_dir() && it.permissions() == self.permissions);
+        let is_intact = fs::symlink_metadata(self.temporary.path())
+            .is_ok_and(|it| it.is_dir() && it.permissions() == self.permissions);
         if !is_intact || remove_contents(self.temporary.path()).is_err() {
-            let _ = fs::remove_dir_all(&self.temporary);
-            fs::create_dir_all(&self.temporary)?;
+            let _ = remove_tree(self.temporary.path());
+            fs::create_dir_all(self.temporary.path())?;
         }
         Ok(())
     }

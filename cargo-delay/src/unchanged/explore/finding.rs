@@ -6,6 +6,7 @@ use super::{
     server::print_output,
     session::{Ended, Session},
     story::{Story, report::Size, timeline::LogFilter, why::Why},
+    user_files::permission_note,
 };
 use crate::unchanged::settings_file;
 use delay_driver::{
@@ -221,6 +222,7 @@ impl Session {
                 "note: a wait in this schedule was too long to be repeated in real time, and was cut short".to_owned(),
             );
         }
+        parts.extend(permission_note(&found.execution.output).map(|note| format!("note: {note}")));
         parts.extend((!advice.is_empty()).then(|| advice.join("\n")));
         let keep = if found.is_pinned { String::new() } else { format!("\nkeep it with:   {pin}") };
         parts.push(format!("replay it with: {replay}{keep}"));

@@ -86,7 +86,7 @@ fn serve(job: &'static Job, emitter: &'static Emitter) -> io::Result<(Ended, Pro
                 session = session.with_real_children(why, &overrides)?;
                 ended = session.test();
             }
-            ended.and_then(|it| session.write_outputs(it))
+            ended
         }
     };
     let ended = match ended {

@@ -1,13 +1,13 @@
-//! Runs a test once as `cargo test` would: outside the simulator, and on the user's real files.
+//! Runs a test once outside the simulator, to show whether a test that passes under no schedule fails by itself.
 //!
-//! Such a run shows whether a test that passes under no schedule fails by itself, and writes the outputs of a test that was explored in a private copy.
-//! A run that is killed cannot put back a file that it has set aside. So a run that changes the user's files is given time to end.
-//! The simulator's `calls/confined.rs` limits the addresses that this run can reach.
+//! The run has the same private view of the files as the schedules, so it can be killed at any moment.
+//! The simulator's `calls/confined.rs` limits the addresses that it can reach.
 
 use super::{
-    server::{self, Server},
-    session::{Ended, Session},
-    user_files::Holder,
+    connection::TemporaryDirectory,
+    server::{self, OUTPUT_BYTES_MAX, Server},
+    session::Session,
+    user_files::{Next, permission_note},
 };
 use crate::run::{family::Family, outcome::is_sigkill};
 use delay_driver::{
@@ -16,16 +16,16 @@ use delay_driver::{
 };
 use delay_formats::{
     memory::KILLED,
-    protocol::{Event, Terms, Verdict},
+    protocol::{Event, Terms},
 };
 use delay_sim::{
     access::{ACCESS_ENV, CONFINED_ENV},
-    places::PLACES_ENV,
-    procfs,
-    wire::{Fact, MAP_ENV},
+    places::{PLACES_ENV, REPLIES_EXTENSION},
+    wire::{End, Fact, MAP_ENV, Reply},
 };
 use std::{
-    fs, io,
+    fs::{self, File},
+    io::{self, BufReader, Read as _, Write as _},
     process::{Child, Stdio},
     thread,
     time::{Duration, Instant},
@@ -33,12 +33,6 @@ use std::{
 
 /// A test that is stuck in the simulator is taken to hang outside too, if it has not ended there after this long.
 pub(super) const HANGS_AFTER: Duration = Duration::from_secs(5);
-
-/// A run that changes the user's files gets at least this long, unless it is in a deadlock.
-const PATIENCE_IF_CHANGING: Duration = Duration::from_mins(10);
-
-/// A test whose sleeps add up to more than this is not run for its outputs.
-const OUTPUT_SLEEPS_MAX: Duration = Duration::from_mins(1);
 
 const POLL: Duration = Duration::from_millis(5);
 
@@ -53,117 +47,93 @@ pub(super) enum Plain {
     OutOfMemory(String),
     /// The test was ended when it tried to reach this address, which the user has not named.
     Refused(String),
+    /// The test was ended before it changed one of the user's files. The text says how it would have.
+    Stopped(String),
+}
+
+pub(super) struct PlainRun {
+    pub(super) end: Plain,
+    /// What the guard of the user's files has said, and what the test has printed.
+    execution: Execution,
+}
+
+impl PlainRun {
+    /// Why the protection of the user's files may be the reason that both this run and a `simulated` one fail, as the end of a sentence.
+    pub(super) fn doubt(&self, simulated: &Execution) -> Option<String> {
+        let both = [&self.execution, simulated];
+        let view = both.iter().find_map(|it| it.facts.get(&Fact::ChangesView));
+        let view = view.map(|path| format!("perhaps because its change to {path} went to a private view of the files"));
+        let passes_own_path = both.iter().any(|it| it.has(Fact::ReadsOwnPath) && it.has(Fact::HasChildren));
+        let own_path = "perhaps because a child process cannot see the paths that `current_exe` leads to";
+        let permission = permission_note(&self.execution.output).map(|note| format!("and {note}"));
+        let doubt = permission.or(view).or(passes_own_path.then(|| own_path.to_owned()))?;
+        Some(format!("{doubt}; run it with `cargo test`"))
+    }
 }
 
 impl Session {
-    /// Runs the test as `cargo test` would, and gives up after the `patience` if that is safe. The test reaches only the named servers.
-    pub(super) fn run_plainly(&mut self, patience: Duration, is_shown: bool) -> io::Result<Plain> {
-        if self.driver.runner.is_interrupted() {
-            return Ok(Plain::GoesOn(Duration::ZERO));
+    /// Runs the test outside the simulator, and gives up after the `patience`. The test reaches only the named servers.
+    pub(super) fn run_plainly(&mut self, patience: Duration, is_shown: bool) -> io::Result<PlainRun> {
+        loop {
+            if self.driver.runner.is_interrupted() {
+                return Ok(PlainRun { end: Plain::GoesOn(Duration::ZERO), execution: Execution::default() });
+            }
+            self.driver.runner.prepare_servers(true)?;
+            let _turn = self.driver.runner.take_turn()?;
+            let terms = self.driver.runner.terms.as_ref().unwrap_or(&self.terms);
+            let deadline_ms = self.terms.deadline_ms.map(|it| it.saturating_add(patience.as_millis() as u64));
+            self.emitter.send(Event::Terms(Terms { deadline_ms, ..terms.clone() }));
+            let run = self.try_plainly(patience);
+            self.driver.runner.renew_deadline();
+            let PlainRun { end, mut execution } = run?;
+            if self.driver.runner.settle(&mut execution)? == Next::GoOn {
+                if is_shown {
+                    io::stdout().write_all(&execution.output)?;
+                }
+                let stop = execution.ended_by(End::EndangersFiles).map(|why| Plain::Stopped(why.to_owned()));
+                return Ok(PlainRun { end: stop.unwrap_or(end), execution });
+            }
         }
-        let holder = if self.driver.runner.files.are_at_stake { Holder::ChangingRun } else { Holder::PlainRun };
-        self.driver.runner.prepare_servers(true)?;
-        self.driver.runner.lock_workspace(holder)?;
-        let longest = patience.max(PATIENCE_IF_CHANGING).as_millis() as u64;
-        let terms = self.driver.runner.terms.as_ref().unwrap_or(&self.terms);
-        let deadline_ms = self.terms.deadline_ms.map(|it| it.saturating_add(longest));
-        self.emitter.send(Event::Terms(Terms { deadline_ms, ..terms.clone() }));
-        let plain = self.start_plainly(is_shown).and_then(|child| self.await_plain_run(child, patience));
-        self.driver.runner.renew_deadline();
-        let Server { files, lock, .. } = &mut self.driver.runner;
-        if files.are_changing() && !matches!(plain, Ok(Plain::Passes | Plain::Fails)) {
-            let text = "its run outside the simulator did not reach its end, so check the files that the test changes";
-            self.emitter.send(Event::Warning { text: text.to_owned() });
-        }
-        files.end_plain_run().and(lock.release(holder)).and(plain)
     }
 
-    fn start_plainly(&self, is_shown: bool) -> io::Result<Child> {
-        let (Server { gateway, files, .. }, job) = (&self.driver.runner, self.job);
-        let output = if is_shown { Stdio::inherit } else { Stdio::null };
+    /// Runs the test with the view as it is now.
+    fn try_plainly(&self, patience: Duration) -> io::Result<PlainRun> {
+        let (Server { gateway, files, scratch, .. }, job) = (&self.driver.runner, self.job);
+        let (temporary, refusal) = (TemporaryDirectory::new(scratch)?, gateway.file.with_extension("refused"));
+        let (replies, output) = (refusal.with_extension(REPLIES_EXTENSION), temporary.path().with_extension("output"));
+        File::create(&replies)?;
+        let printed = File::options().append(true).create(true).open(&output)?;
         let mut command = server::command(job, &job.binary, &job.runner);
         command.env(MAP_ENV, &job.map).env(ACCESS_ENV, &gateway.file).env(PLACES_ENV, &files.file);
-        command.env(CONFINED_ENV, gateway.file.with_extension("refused"));
-        command.stdin(Stdio::null()).stdout(output()).stderr(output()).spawn()
+        command.env(CONFINED_ENV, &refusal).env("TMPDIR", temporary.path());
+        command.stdin(Stdio::null()).stdout(printed.try_clone()?).stderr(printed.try_clone()?);
+        files.begin()?;
+        let end = self.await_plain_run(command.spawn()?, patience, &printed)?;
+        let last_reply = format!("\n{}\n", Reply::Exit(0));
+        let execution = Execution::read(&mut BufReader::new(File::open(replies)?.chain(last_reply.as_bytes())))?;
+        let execution = Execution { output: fs::read(output)?, ..execution.unwrap_or_default() };
+        Ok(PlainRun { end: fs::read_to_string(refusal).map_or(end, Plain::Refused), execution })
     }
 
-    fn await_plain_run(&self, mut child: Child, patience: Duration) -> io::Result<Plain> {
+    /// Waits for the test, and then kills what is left of its processes. `printed` is the file with its output.
+    fn await_plain_run(&self, mut child: Child, patience: Duration, printed: &File) -> io::Result<Plain> {
         let (runner, memory) = (&self.driver.runner, self.driver.budget.memory);
         let (started, mut family) = (Instant::now(), Family::of(child.id()));
-        let mut last_active = started;
         let end = loop {
-            if let Some(status) = child.try_wait()? {
-                return Ok(match status.success() {
-                    _ if let Ok(address) = fs::read_to_string(runner.gateway.file.with_extension("refused")) => {
-                        Plain::Refused(address)
-                    }
-                    true => Plain::Passes,
-                    false if is_sigkill(&status.to_string()) => Plain::OutOfMemory(KILLED.to_owned()),
-                    false => Plain::Fails,
-                });
+            match child.try_wait()? {
+                Some(status) if status.success() => break Plain::Passes,
+                Some(status) if is_sigkill(&status.to_string()) => break Plain::OutOfMemory(KILLED.to_owned()),
+                Some(_) => break Plain::Fails,
+                None if family.resident() > memory => break Plain::OutOfMemory(out_of_memory(memory)),
+                None if runner.is_interrupted() || started.elapsed() > patience => {
+                    break Plain::GoesOn(started.elapsed().min(patience));
+                }
+                // The end of the output shows the failure.
+                None if printed.metadata()?.len() > OUTPUT_BYTES_MAX => printed.set_len(0)?,
+                None => thread::sleep(POLL),
             }
-            if family.resident() > memory {
-                break Plain::OutOfMemory(out_of_memory(memory));
-            }
-            let is_changing = runner.files.are_changing();
-            // A child or a server could still wake the test.
-            let is_alone = family.is_alone() && runner.gateway.used().next().is_none();
-            if !(is_changing && is_alone && procfs::waits_without_timeout(child.id())) {
-                last_active = Instant::now();
-            }
-            let limit = if is_changing { patience.max(PATIENCE_IF_CHANGING) } else { patience };
-            // After an interrupt, the command gives a changing run a few more seconds before it kills this process.
-            let gives_up = if is_changing { last_active.elapsed() > HANGS_AFTER } else { runner.is_interrupted() };
-            if gives_up || started.elapsed() > limit {
-                break Plain::GoesOn(started.elapsed().min(limit));
-            }
-            thread::sleep(POLL);
         };
         family.kill();
         child.kill().and_then(|()| child.wait()).map(|_| end)
-    }
-
-    /// Remembers whether the `first` execution has changed the copy of the workspace, so that [`Self::write_outputs`] can make those
-    /// changes in the real one. Call this before any other execution runs.
-    pub(super) fn note_outputs(&self, first: &Execution) -> io::Result<()> {
-        let files = &self.driver.runner.files;
-        // A test that starts a `Node` cannot run outside the simulator.
-        if first.has(Fact::HasNodes) || !files.has_changed_copy {
-            return Ok(());
-        }
-        if first.has(Fact::PausesTime) || first.virtual_time() <= OUTPUT_SLEEPS_MAX {
-            return files.note_outputs();
-        }
-        let text = "its changes to the workspace were not written, because its sleeps would take over a minute";
-        self.emitter.send(Event::Warning { text: text.to_owned() });
-        Ok(())
-    }
-
-    /// Runs a test that has `ended` without a failure on the real workspace, if its default schedule has left changes in the copy.
-    pub(super) fn write_outputs(&mut self, ended: Ended) -> io::Result<Ended> {
-        let has_no_failure = matches!(ended.verdict, Verdict::Passed | Verdict::Unfinished | Verdict::Risk(_));
-        let runner = &mut self.driver.runner;
-        if !has_no_failure || self.is_postponed || runner.is_interrupted() || !runner.files.has_unwritten_outputs() {
-            return Ok(ended);
-        }
-        runner.files.are_at_stake = true;
-        match self.run_plainly(PATIENCE_IF_CHANGING, true) {
-            Ok(Plain::Fails) => {
-                let text =
-                    "it passes in the simulator, but fails when it runs as under `cargo test` to write its outputs";
-                Ok(match self.doubt_about_plain_failure() {
-                    Some(doubt) => self.inconclusive(&format!("{text}, {doubt}")),
-                    None => Ended::new(self.failure_verdict(), text),
-                })
-            }
-            Err(error) if error.kind() != io::ErrorKind::Interrupted => Err(error),
-            _ => Ok(ended),
-        }
-    }
-
-    /// Why a failure outside the simulator may be our fault, as the end of a sentence.
-    pub(super) fn doubt_about_plain_failure(&self) -> Option<String> {
-        let leftover = self.driver.runner.files.leftover.as_ref()?;
-        Some(format!("perhaps because a schedule that was stopped has left {}; remove that first", leftover.display()))
     }
 }

@@ -8,7 +8,7 @@ use super::{
     real_children::NeedsRealChildren,
     sharing,
     symptom::symptom,
-    user_files::{Holder, Next, UserFiles, WorkspaceLock},
+    user_files::{self, Next, UserFiles},
 };
 use crate::{
     suite::job::{JOB_ENV, Job},
@@ -32,6 +32,7 @@ use delay_sim::{
 };
 use std::{
     collections::{HashMap, hash_map::Entry},
+    fs::File,
     io::{self, Read as _, Write as _},
     mem,
     path::{Path, PathBuf},
@@ -41,7 +42,7 @@ use std::{
 };
 
 /// The simulator keeps Rust's prints below this. C's go past it.
-const OUTPUT_BYTES_MAX: u64 = 4 << 20;
+pub(super) const OUTPUT_BYTES_MAX: u64 = 4 << 20;
 
 const PROGRESS_EVERY_MS: u64 = 200;
 
@@ -59,8 +60,7 @@ pub(super) struct Server {
     pub(super) names: LazyNames,
     pub(super) gateway: Gateway<'static>,
     pub(super) files: UserFiles,
-    pub(super) lock: WorkspaceLock,
-    /// How long the test has waited for the `lock`.
+    /// How long the test has waited for its [turns](Self::take_turn).
     waited: Duration,
     emitter: &'static Emitter,
     constants: Constants<'static>,
@@ -82,8 +82,8 @@ pub(super) fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
     }
     command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
-    // proptest would save a failing input in the source tree, and later executions would begin with that input.
-    command.env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1");
+    // After a failure, proptest and insta would save files. Those would be lost with the view, and would make the view a suspect.
+    command.env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1").env("INSTA_UPDATE", "no");
     command
 }
 
@@ -97,8 +97,8 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
     // `Node` needs the package `delay-tokio`, which also sets `denies_all`. With faults, any program that listens is a node too.
     let has_faults = || job.policy.settings.parse().is_ok_and(|it: Settings| !it.faults.is_empty());
     command.envs((job.denies_all || job.executables.is_some() && has_faults()).then_some((NODES_ENV, "1")));
-    // These would cost time in every execution, change its steps, or leave files for failing schedules.
-    command.env_remove("TERM").env("RUST_BACKTRACE", "0").env_remove("RUST_LIB_BACKTRACE").env("INSTA_UPDATE", "no");
+    // These would cost time in every execution, or change its steps.
+    command.env_remove("TERM").env("RUST_BACKTRACE", "0").env_remove("RUST_LIB_BACKTRACE");
     command
 }
 
@@ -122,7 +122,6 @@ impl Server {
             names: LazyNames::default(),
             gateway: Gateway::new(job, access)?,
             files: UserFiles::of(job, scratch)?,
-            lock: WorkspaceLock::of(job)?,
             waited: Duration::ZERO,
             emitter,
             constants: Constants::of(&job.binary),
@@ -138,15 +137,14 @@ impl Server {
     fn way(&self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> (PathBuf, Limits) {
         let is_fast = allowed.contains(&Shortcut::FastBuild) && schedule.needs_no_stacks(limits);
         let binary = self.fast_build.as_ref().filter(|_| is_fast).unwrap_or(&self.job.binary);
-        // The forks of a kept start would share the copy of the workspace.
+        // The forks of a kept start would share the view.
         (
             binary.clone(),
-            Limits { keeps_start: allowed.contains(&Shortcut::KeptStart) && !self.files.has_copy(), ..limits },
+            Limits { keeps_start: allowed.contains(&Shortcut::KeptStart) && !self.files.has_view(), ..limits },
         )
     }
 
-    /// Runs a `schedule` while no other test changes the user's files. If the schedule asks for a private copy or for real files, provides
-    /// those and runs the schedule again.
+    /// Runs a `schedule`. If the schedule asks for a server or for files, provides those and runs the schedule again.
     fn execute(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
         let (binary, limits) = self.way(schedule, limits, allowed);
         let ahead = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits));
@@ -155,19 +153,16 @@ impl Server {
             execution
         } else {
             self.prepare_servers(limits.is_narrated)?;
-            self.lock_workspace(Holder::Schedule)?;
-            let settled = self.ask(&binary, schedule, limits).and_then(|mut it| {
-                next = self.files.settle(&mut it)?;
-                Ok(it)
-            });
-            self.lock.release(Holder::Schedule)?;
-            settled?
+            let _turn = self.files.uses_shared_directory().then(|| self.take_turn()).transpose()?;
+            self.files.begin()?;
+            let mut execution = self.ask(&binary, schedule, limits)?;
+            next = self.settle(&mut execution)?;
+            execution
         };
         for Database { name, exists } in sharing::databases(&execution) {
             self.emitter.send(Event::Database { name, exists });
         }
         if next == Next::Restart {
-            (self.lookahead, self.processes) = Default::default();
             self.prepare_servers(true)?;
         }
         if next == Next::Restart || self.gateway.grant(&execution)? {
@@ -177,6 +172,15 @@ impl Server {
         execution.shortcuts.extend(is_ahead.then_some(Shortcut::Cores));
         execution.shortcuts.extend((binary != self.job.binary).then_some(Shortcut::FastBuild));
         Ok(execution)
+    }
+
+    /// Prepares the files for the run after this `execution`, and ends the test's processes if their places are outdated.
+    pub(super) fn settle(&mut self, execution: &mut Execution) -> io::Result<Next> {
+        let next = self.files.settle(execution)?;
+        if next == Next::Restart {
+            (self.lookahead, self.processes) = Default::default();
+        }
+        Ok(next)
     }
 
     /// Has the process of a `binary` run a `schedule`. Starts that process with the present places if there is none.
@@ -206,12 +210,13 @@ impl Server {
         gateway.prepare(is_alone, || keep_waiting("the server", emitter, request.as_deref(), terms.as_ref()))
     }
 
-    /// Waits for the test's turn at the user's files. The caller releases the lock.
-    pub(super) fn lock_workspace(&mut self, holder: Holder) -> io::Result<()> {
+    /// Waits until no other test uses the real machine's ports and shared directories. The turn lasts while the file is open.
+    pub(super) fn take_turn(&mut self) -> io::Result<File> {
         let (start, request) = (Instant::now(), self.request.as_deref());
-        self.lock.acquire(holder, || keep_waiting("the workspace", self.emitter, request, self.terms.as_ref()))?;
+        let on_wait = || keep_waiting("the workspace", self.emitter, request, self.terms.as_ref());
+        let turn = user_files::take_turn(self.job, &on_wait)?;
         self.waited += start.elapsed();
-        Ok(())
+        Ok(turn)
     }
 }
 

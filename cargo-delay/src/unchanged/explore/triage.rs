@@ -29,7 +29,8 @@ const SAMPLES_IF_ENDLESS: u64 = 4;
 const PLAIN_TIME: Duration = Duration::from_mins(1);
 const SLEEPS_MAX: Duration = Duration::from_mins(5);
 
-const DISPOSABLE_PATHS: &str = "a schedule can end at any moment, so list only paths whose contents you can lose (see \"Your files\" in the guide)";
+const DISPOSABLE_PATHS: &str =
+    "run it with `cargo test`, or list the path there if you can lose its contents (see \"Your files\" in the guide)";
 
 /// What a test can notice of the simulator. The likeliest causes of a failure come first.
 const DIFFERENCES: [(Fact, &str); 9] = [
@@ -61,16 +62,13 @@ fn differences(first: &Execution) -> String {
 fn describe(plain: &Plain, first: &Execution) -> String {
     match plain {
         Plain::Passes => "it passes outside the simulator".to_owned(),
-        Plain::Fails if first.has(Fact::ReadsOwnPath) => {
-            "it fails outside the simulator too, perhaps because `current_exe` is in another directory than under `cargo test`"
-                .to_owned()
-        }
         Plain::Fails => "it fails outside the simulator too".to_owned(),
         Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {
             "the same happens outside the simulator".to_owned()
         }
         Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
         Plain::Refused(address) => refusal(address),
+        Plain::Stopped(why) => format!("outside the simulator {why}"),
         Plain::GoesOn(patience) => format!("outside the simulator it does not end within {patience:.0?}"),
     }
 }
@@ -114,16 +112,23 @@ impl Session {
     /// The result of a test whose `default` schedule ends in this `failure` only with real sleeps. There is none if the test passes
     /// under `cargo test`, since the simulator's own slowness may then be the cause.
     pub(super) fn triage_real_time(&mut self, default: &Schedule, failure: &Execution) -> io::Result<Option<Ended>> {
-        let plain = self.run_plainly(self.patience(failure), false)?;
-        if matches!(plain, Plain::Refused(_) | Plain::OutOfMemory(_)) || self.driver.runner.is_interrupted() {
-            return Ok(Some(self.inconclusive(&format!("not explored: {}", describe(&plain, failure)))));
+        let run = self.run_plainly(self.patience(failure), false)?;
+        let plainly = describe(&run.end, failure);
+        let has_no_verdict = matches!(run.end, Plain::Refused(_) | Plain::OutOfMemory(_) | Plain::Stopped(_));
+        if has_no_verdict || self.driver.runner.is_interrupted() {
+            return Ok(Some(self.inconclusive(&format!("not explored: {plainly}"))));
         }
-        if plain == Plain::Passes {
+        if run.end == Plain::Passes {
             let text = "it fails when its sleeps take real time in the simulator, but not under `cargo test`; \
                         does it depend on the speed of its server?";
             self.emitter.send(Event::Warning { text: text.to_owned() });
             self.driver.outside.distrusts_real_time = true;
             return Ok(None);
+        }
+        if let Some(doubt) = run.doubt(failure) {
+            return Ok(Some(
+                self.inconclusive(&format!("not explored: with real sleeps it fails, and {plainly}, {doubt}")),
+            ));
         }
         self.driver.budget.pace = Pace::Sleeps;
         self.driver.budget.adapt_patience(failure.virtual_time());
@@ -134,6 +139,10 @@ impl Session {
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
         if let Some(ended) = self.refused() {
             return Ok(ended);
+        }
+        // A plain run would be stopped at the same call, and so would real children.
+        if let Some(why) = first.ended_by(End::EndangersFiles) {
+            return Ok(self.inconclusive(&format!("not explored: {why}\n  {DISPOSABLE_PATHS}")));
         }
         if let Outcome::Unknown(why) = &first.outcome
             && first.end != End::Cut
@@ -166,23 +175,27 @@ impl Session {
         if let Some(ended) = self.refused() {
             return Ok(ended);
         }
-        // The changes of the plain run could make a later schedule fail in another way.
+        // What the plain run leaves on a server or in a disposable path could make a later schedule fail in another way.
         let is_quick = is_finding && !is_stuck(first);
         let confirmed = if is_quick { confirm(&mut self.driver, default, first, "")?.ok() } else { None };
-        let plain = self.run_plainly(self.patience(first), !is_finding)?;
+        let run = self.run_plainly(self.patience(first), !is_finding)?;
+        let plain = &run.end;
         // The default schedule may only have lacked the time to get to the same failure.
-        let may_get_further = plain == Plain::Fails && first.end == End::TimedOut;
+        let may_get_further = *plain == Plain::Fails && first.end == End::TimedOut;
         let longer = may_get_further.then(|| self.driver.run_to_end(default)).transpose()?;
         let first = longer.as_deref().filter(|it| it.failure().is_some()).unwrap_or(first);
         let is_finding = first.failure().is_some();
-        let plainly = describe(&plain, first);
+        let plainly = describe(plain, first);
         if matches!(plain, Plain::Refused(_)) {
             return Ok(self.inconclusive(&format!("not explored: {plainly}")));
         }
         let hangs_too = matches!(plain, Plain::GoesOn(_)) && !self.driver.runner.is_interrupted() && is_stuck(first);
-        let fails_too = plain == Plain::Fails || hangs_too;
-        if let Some(doubt) = self.doubt_about_plain_failure().filter(|_| fails_too) {
-            return Ok(self.inconclusive(&format!("not explored: {plainly}, {doubt}")));
+        let fails_too = *plain == Plain::Fails || hangs_too;
+        if let Some(doubt) = run.doubt(first).filter(|_| fails_too) {
+            let title = if is_finding { format!(" ({})", self.title(default)?) } else { String::new() };
+            return Ok(
+                self.inconclusive(&format!("not explored: no simulated schedule passes{title}; {plainly}, {doubt}"))
+            );
         }
         if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
             // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
@@ -200,12 +213,12 @@ impl Session {
             }
             (Outcome::Unknown(why), _) => why.clone(),
             (_, Some(address)) => format!("it needs {address}, which is not part of the test"),
-            (_, None) if plain == Plain::Passes => {
+            (_, None) if *plain == Plain::Passes => {
                 format!("no simulated schedule passes ({}); {}", self.title(default)?, differences(first))
             }
             (_, None) => format!("no simulated schedule passes ({})", self.title(default)?),
         };
-        self.conclude_triage(default, first, longer.clone(), &plain, &format!("not explored: {why}; {plainly}"))
+        self.conclude_triage(default, first, longer.clone(), plain, &format!("not explored: {why}; {plainly}"))
     }
 
     /// The result of a test that has no finding, although its `first` execution has not passed. `longer` is a repetition with more time.
@@ -226,7 +239,7 @@ impl Session {
         if *plain == Plain::Fails {
             return Ok(Ended::new(self.failure_verdict(), statement));
         }
-        if first.end == End::EndangersFiles || first.has(Fact::RehearsesAppend) {
+        if matches!(plain, Plain::Stopped(_)) {
             return Ok(self.inconclusive(&format!("{statement}\n  {DISPOSABLE_PATHS}")));
         }
         Ok(self.inconclusive(&format!(

@@ -16,7 +16,7 @@ use delay_driver::{
     survey::{Stop, Survey},
 };
 use delay_formats::protocol::{Event, Verdict};
-use delay_sim::wire::{Fact, Settings};
+use delay_sim::wire::{End, Fact, Settings};
 use std::{env, io, slice, time::UNIX_EPOCH};
 
 /// Internal, for `benches/simulator/strategies.py`: names of strategies, with commas. Each runs alone, in place of the search.
@@ -43,7 +43,6 @@ impl Session {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
         };
-        self.note_outputs(&survey.first)?;
         if let Ok(names) = env::var(STRATEGIES_ENV) {
             return self.measure_strategies(&survey, &names);
         }
@@ -147,7 +146,10 @@ impl Session {
             }
             Stop::DefaultDoesNotPass(schedule, execution) | Stop::FailsInRealTime(schedule, execution) => {
                 let ended = self.triage(&schedule, &execution)?;
-                let is_open = matches!(ended.verdict, Verdict::Unfinished | Verdict::Error { .. });
+                // Real children would be stopped before their first change to a file.
+                let is_open = matches!(ended.verdict, Verdict::Unfinished | Verdict::Error { .. })
+                    && execution.end != End::EndangersFiles
+                    && !execution.has(Fact::ChangesView);
                 if let Some(cause) =
                     ended.details.lines().next().filter(|_| is_open && !self.driver.runner.is_interrupted())
                 {
@@ -176,9 +178,6 @@ impl Session {
     fn cause_of_later_failure(&self, failure: &Execution) -> String {
         let hangs_up = |execution: &Execution| execution.has(Fact::ServerHangsUp);
         match self.driver.runner.gateway.used().next() {
-            None if let Some(file) = self.driver.runner.files.created_file() => {
-                format!("a schedule has left {} behind; remove it, and keep such files in TMPDIR", file.display())
-            }
             None => "does it leave files behind, or has a file changed during the run?".to_owned(),
             Some(_) if hangs_up(failure) && !self.driver.passing.as_deref().is_some_and(hangs_up) => {
                 "its server now closes connections. Is it shutting down?".to_owned()

@@ -39,8 +39,7 @@ const NO_INCIDENTS: &str = "no random incident ran, because the clock of a real 
 const NODES_WITHOUT_FAULTS: &str = "its nodes had no random faults; allow some with `faults` or --faults";
 const CHILDREN: &str = "child processes ran for real, so the races inside them were not explored";
 const REAL_DATE: &str = "the test had the real date, because it passes only with the date that its child processes see";
-const FILES_STAY: &str =
-    "its changes outside TMPDIR and the workspace were not reset, so a race to create those files can be missed";
+const FILES_STAY: &str = "its changes to disposable paths or the target directory were real and were not reset, so a race to create those files can be missed";
 const OTHER_ALLOCATOR: &str = "heap memory was not checked, because the test has an allocator of its own; \
                                use the system's allocator in tests";
 const ASSUMES_SEQ_CST: &str =

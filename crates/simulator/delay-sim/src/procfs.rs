@@ -64,30 +64,6 @@ pub fn system_call(process: u32) -> Option<i64> {
     fs::read_to_string(format!("/proc/{process}/syscall")).ok()?.split(' ').next()?.parse().ok()
 }
 
-/// Whether all threads of `process` wait for a futex or an epoll without a timeout. Only its ancestors and root can find that out.
-#[cfg(target_os = "linux")]
-pub fn waits_without_timeout(process: u32) -> bool {
-    let waits = |thread| {
-        let line = fs::read_to_string(format!("/proc/{process}/task/{thread}/syscall")).unwrap_or_default();
-        let words: Vec<&str> = line.split(' ').collect();
-        // For all these calls, the timeout is the fourth argument.
-        match (words[0].parse(), words.get(4)) {
-            (Ok(libc::SYS_futex), Some(timeout)) => *timeout == "0x0",
-            (Ok(libc::SYS_epoll_pwait), Some(timeout)) => timeout.ends_with("ffffffff"),
-            #[cfg(target_arch = "x86_64")]
-            (Ok(libc::SYS_epoll_wait), Some(timeout)) => timeout.ends_with("ffffffff"),
-            _ => false,
-        }
-    };
-    threads(process).map(waits).reduce(|a, b| a && b).unwrap_or(false)
-}
-
-/// Other systems do not show that.
-#[cfg(not(target_os = "linux"))]
-pub fn waits_without_timeout(_: u32) -> bool {
-    false
-}
-
 /// Whether a debugger is attached to `process`.
 pub fn is_traced(process: u32) -> bool {
     let status = fs::read(format!("/proc/{process}/status")).unwrap_or_default();

@@ -1,39 +1,40 @@
-//! Keeps the schedules of one test away from the user's files. `delay_sim::places` has the rules that the simulator enforces.
+//! Keeps the runs of one test away from the user's files. `delay_sim::places` has the rules that the simulator enforces.
 //!
-//! This module tells the simulator where the test may change files, provides the private copy that an execution asks for, and
-//! resets that copy after each execution. This module only ever reads the user's files.
+//! This module tells the simulator where the test may change files, provides what an execution asks for, and prepares the files for the
+//! next execution. It only ever reads the user's files.
 
-mod copy;
-mod lock;
+mod records;
 mod reset;
 #[cfg(test)]
 #[cfg(unix)]
 mod tests;
+mod view;
 
-use crate::suite::job::Job;
-use copy::WorkspaceCopy;
+use super::sharing::{Mode, lock_file, wait_for_lock};
+use crate::{suite::job::Job, unchanged::build::fast};
 use delay_driver::execution::Execution;
 use delay_sim::{
-    places::{CHANGE_MARK, Places, SETTING, decode_path, moved},
-    wire::{End, Fact, mix_bytes},
+    places::{
+        Places, SETTING, decode_path, moved,
+        view::{View, Wanted},
+    },
+    wire::{End, mix_bytes},
 };
-pub(super) use lock::{Holder, WorkspaceLock};
+pub(super) use reset::remove_tree;
 use std::{
+    collections::BTreeMap,
+    env,
     fs::{self, DirBuilder, File},
     io, mem,
     path::{Path, PathBuf},
 };
+use view::PrivateView;
 
-/// This marker file exists while the test's changes to the workspace have only been made in the copy. It is a file and not a field,
-/// because a postponed test continues in a new process.
-const OUTPUTS_MARK: &str = "has-outputs";
+/// The temporary directories that all programs use, beside `$XDG_RUNTIME_DIR`.
+const SHARED_DIRECTORIES: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
 
-/// This marker file exists once a schedule has left real files outside the workspace. After a postponement, the test finds those
-/// files in place and would not create them again.
-const LEFT_FILES_MARK: &str = "has-left-files";
-
-/// After this many executions that leave files, the records of removed files are deleted. Random names would add records without end.
-const PRUNE_EVERY: u64 = 64;
+/// What the messages of a call that Landlock has refused contain. A refused rename looks like one between two file systems.
+const PERMISSION_ERRORS: [&str; 4] = ["PermissionDenied", "Permission denied", "CrossesDevices", "cross-device link"];
 
 /// What to do after an execution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,29 +44,32 @@ pub(super) enum Next {
     Restart,
 }
 
-/// The places of one test, and its copy of the workspace.
-#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
+/// The places of one test, and its view.
 pub(super) struct UserFiles {
-    /// The test's own directory in the run's temporary one. Only the user can enter it.
-    directory: PathBuf,
     /// The file through which the test binary learns the `places`.
     pub(super) file: PathBuf,
     places: Places,
-    copy: Option<WorkspaceCopy>,
-    /// Why the test cannot have a copy, once an attempt has failed.
-    copy_error: Option<String>,
-    /// True once an execution has decided whether the test's new files outside the workspace are real.
-    has_rehearsed_creation: bool,
-    /// True once a schedule of this run has left real files outside the workspace.
-    has_left_files: bool,
-    /// How many executions of this process have changed real files outside the workspace.
-    executions_with_changes: u64,
-    /// True if the latest execution has left the copy with other contents than it had found.
-    pub(super) has_changed_copy: bool,
-    /// True once an execution has tried to change one of the user's files, so a run outside the simulator is known to change them.
-    pub(super) are_at_stake: bool,
-    /// A new file outside the workspace that is still there because the simulator stopped the test before its clean-up.
-    pub(super) leftover: Option<PathBuf>,
+    view: Option<PrivateView>,
+    /// Why the test cannot have a view, once an attempt has failed.
+    view_error: Option<String>,
+}
+
+/// Makes the tests of one workspace take turns at what they share on the real machine.
+///
+/// Under `cargo test`, such tests often share a static mutex. Here each test has a process of its own, so the lock is a file.
+/// A test takes its locks on servers first, and never waits for a server while it holds this lock.
+pub(super) fn take_turn(job: &Job, on_wait: &dyn Fn() -> io::Result<()>) -> io::Result<File> {
+    let file = lock_file(&job.traces.with_file_name(".workspaces"), &job.root)?;
+    wait_for_lock(&file, Mode::Exclusive, on_wait).map(|()| file)
+}
+
+/// A remark on a failure that has printed this `output`, if that shows an error with which the kernel refuses a call for us.
+pub(super) fn permission_note(output: &[u8]) -> Option<String> {
+    let output = String::from_utf8_lossy(output);
+    PERMISSION_ERRORS
+        .iter()
+        .any(|error| output.contains(error))
+        .then(|| format!("delay may have refused a call that would change a file outside TMPDIR and the {SETTING}"))
 }
 
 /// The canonical form of a `path` whose end need not exist.
@@ -74,9 +78,20 @@ fn canonical(path: &Path) -> PathBuf {
     path.ancestors().find_map(with_existing).unwrap_or_else(|| path.to_owned())
 }
 
-/// Unlike `Path::exists`, this is also true for a dangling symbolic link.
-fn exists(path: &Path) -> bool {
-    path.symlink_metadata().is_ok()
+/// The map of [`View::outputs`]. Where `cargo test` has not made the directory of an executable, ours stands in for that directory.
+fn outputs(job: &Job) -> BTreeMap<PathBuf, PathBuf> {
+    let output = |built: &Path, root: &Path| {
+        let cargos = moved(built, &canonical(&job.outputs.built), &canonical(root))?;
+        let has_parent = |(path, _): &(&Path, &Path)| path.parent().is_some_and(Path::is_dir);
+        let (path, built) = cargos.ancestors().zip(built.ancestors()).find(has_parent)?;
+        // The executable itself is not resolved, since it may be an outdated link.
+        Some((canonical(path.parent()?).join(path.file_name()?), built.to_owned()))
+    };
+    let tests = [job.binary.clone()].into_iter().chain(fast::find(&job.binary, job.executables.as_deref()));
+    let tests = tests.filter_map(|path| output(&canonical(&path), &job.outputs.for_tests));
+    let programs = job.outputs.programs.iter().filter_map(|path| output(&canonical(path), &job.outputs.for_programs));
+    let lockfile = job.outputs.new_lockfile.iter().map(|(path, copy)| (canonical(path), canonical(copy)));
+    tests.chain(programs).chain(lockfile).collect()
 }
 
 fn create_private_directory(path: &Path) -> io::Result<()> {
@@ -86,95 +101,67 @@ fn create_private_directory(path: &Path) -> io::Result<()> {
     builder.recursive(true).create(path)
 }
 
-/// The reason for an `OPEN` result, if the `execution` has failed after it appended to a stand-in and started a child.
-/// The child reads the real file, so it has missed that append.
-fn misled_child(execution: &Execution) -> Option<String> {
-    let path = execution.facts.get(&Fact::RehearsesAppend).filter(|_| execution.has(Fact::HasChildren))?;
-    (execution.end.is_programs_own() && !execution.has_succeeded()).then(|| {
-        format!("it appends to {path}, which is not among the {SETTING}, and its child process would not see the private copy")
-    })
-}
-
 impl UserFiles {
     pub(super) fn of(job: &Job, scratch: &Path) -> io::Result<Self> {
+        let runtime_directory = env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).filter(|it| it.is_absolute());
+        let shared = SHARED_DIRECTORIES.map(PathBuf::from).into_iter().chain(runtime_directory);
         let places = Places {
             workspace: canonical(job.root.as_ref()),
+            home: env::home_dir().map(|home| canonical(&home)),
             // Traces lie in `delay/PACKAGE` of the target directory.
             target: canonical(job.traces.ancestors().nth(2).unwrap_or(&job.traces)),
             scratch: canonical(scratch),
             disposable: job.disposable_paths.iter().map(|path| canonical(path)).collect(),
+            shared: shared.filter_map(|path| path.canonicalize().ok()).collect(),
+            view: View { outputs: outputs(job), ..View::default() },
             ..Places::default()
         };
         Self::new(&format!("{} {}", job.binary_id, job.path), places)
     }
 
-    fn new(test: &str, places: Places) -> io::Result<Self> {
+    fn new(test: &str, mut places: Places) -> io::Result<Self> {
         // The simulator copies this path into memory. A name of fixed length keeps the memory layout the same for every test and run.
         let directory = places.scratch.join(format!("{:016x}", mix_bytes(0, test)));
-        let places = Places { records: directory.join("records"), stand_ins: directory.join("new"), ..places };
-        create_private_directory(&places.records)?;
-        let (copy, copy_error, has_rehearsed_creation, has_changed_copy, are_at_stake, leftover) = Default::default();
-        let (file, has_left_files) = (directory.join("places"), directory.join(LEFT_FILES_MARK).exists());
-        let mut files = Self {
-            directory,
-            file,
-            places,
-            copy,
-            copy_error,
-            has_rehearsed_creation,
-            has_left_files,
-            executions_with_changes: 0,
-            has_changed_copy,
-            are_at_stake,
-            leftover,
-        };
+        // All tests of the run share the records, so that none takes the new file of another for the user's.
+        (places.records, places.view.root) = (places.scratch.join("records"), directory.join("v/t"));
+        create_private_directory(&directory)?;
+        let files = Self { file: directory.join("places"), places, view: None, view_error: None };
         files.save().map(|()| files)
     }
 
-    fn save(&mut self) -> io::Result<()> {
-        self.places.copy = self.copy.as_ref().map(|copy| copy.description.clone());
+    fn save(&self) -> io::Result<()> {
         fs::write(&self.file, self.places.to_bytes())
     }
 
-    pub(super) fn has_copy(&self) -> bool {
-        self.copy.is_some()
+    pub(super) fn has_view(&self) -> bool {
+        self.view.is_some()
     }
 
-    /// Resets the copy and the stand-ins after an `execution`, and provides any file that the execution was stopped for. If no copy
-    /// can make the test safe, ends the execution with `End::EndangersFiles`, which makes the result `OPEN`.
+    /// Whether the test really creates files in a directory such as `/tmp`. It then has to [`take_turn`] for each execution.
+    pub(super) fn uses_shared_directory(&self) -> bool {
+        self.places.released_shared().next().is_some()
+    }
+
+    /// Prepares for an execution. If the test [uses a shared directory](Self::uses_shared_directory), it has taken its turn.
+    pub(super) fn begin(&self) -> io::Result<()> {
+        if self.uses_shared_directory() { records::forget(&self.places.records) } else { Ok(()) }
+    }
+
+    /// Undoes what an `execution` has done to the view, and provides what the execution was stopped for. If nothing can make the test
+    /// safe, ends the execution with `End::EndangersFiles`, which makes the result `OPEN`.
     pub(super) fn settle(&mut self, execution: &mut Execution) -> io::Result<Next> {
-        let wanted = execution.ended_by(End::WantsCopy).and_then(decode_path);
-        let mut refusal =
-            execution.ended_by(End::EndangersFiles).map(str::to_owned).or_else(|| misled_child(execution));
-        if wanted.is_some() || refusal.is_some() {
-            self.are_at_stake = true;
-            self.leftover = self.leftover.take().filter(|path| exists(path)).or_else(|| self.created_file());
+        if self.uses_shared_directory() {
+            records::remove_created(&self.places.records)?;
         }
-        if execution.has(Fact::LeavesFiles) {
-            self.prune_records()?;
+        let mut next = Next::GoOn;
+        if let Some(Err(error)) = self.view.as_mut().map(PrivateView::reset) {
+            self.give_up_view(&error);
+            next = Next::Restart;
         }
-        if self.has_left_files {
-            execution.facts.entry(Fact::LeavesFiles).or_default();
-        } else if execution.has(Fact::LeavesFiles) {
-            self.has_left_files = true;
-            File::create(self.directory.join(LEFT_FILES_MARK))?;
-        }
-        let (has_left_stand_ins, mut next) = (self.clear_stand_ins(execution)?, self.reset_copy());
-        match (wanted, self.copy_error.clone()) {
-            _ if refusal.is_some() => {}
-            (Some(path), None) => {
-                self.extend_copy(&path);
-                next = Next::Restart;
-            }
-            (Some(path), Some(error)) => {
-                let path = self.places.shown(&path);
-                refusal = Some(format!("it changes {path}, which is not among the {SETTING}, and {error}"));
-            }
-            (None, _) if self.ends_rehearsal(execution, has_left_stand_ins) => next = Next::Restart,
-            (None, _) => {}
-        }
-        if let Some(why) = refusal {
-            (execution.end, execution.end_text) = (End::EndangersFiles, why);
+        match self.grant(execution) {
+            Some(Ok(())) => next = Next::Restart,
+            Some(Err(why)) => (execution.end, execution.end_text) = (End::EndangersFiles, why),
+            None => {}
         }
         if next == Next::Restart {
             self.save()?;
@@ -182,97 +169,46 @@ impl UserFiles {
         Ok(next)
     }
 
-    /// Removes the stand-ins of an `execution`. Returns whether the test had not removed them all itself.
-    fn clear_stand_ins(&self, execution: &Execution) -> io::Result<bool> {
-        // An execution that was killed has not said what it has created.
-        if execution.totals.steps > 0 && !execution.has(Fact::SharesFiles) || !self.places.stand_ins.exists() {
-            return Ok(false);
-        }
-        let is_used = |slot: fs::DirEntry| fs::read_dir(slot.path()).is_ok_and(|mut entries| entries.next().is_some());
-        let has_any = fs::read_dir(&self.places.stand_ins)?.flatten().any(is_used);
-        reset::remove_tree(&self.places.stand_ins).map(|()| has_any)
-    }
-
-    /// Switches the test from stand-ins to real files if its `execution` needs those, or has passed and left outputs in stand-ins.
-    /// Returns true if anything was switched, in which case the schedule has to run again.
-    fn ends_rehearsal(&mut self, execution: &Execution, has_left_stand_ins: bool) -> bool {
-        let before = (self.places.may_append, self.places.may_create);
-        // Only an execution that has passed shows all that the test does with its files.
-        let has_passed = execution.has_succeeded();
-        let has_created = execution.has(Fact::RehearsesCreation);
-        let is_first = has_passed && has_created && !mem::replace(&mut self.has_rehearsed_creation, true);
-        // A node syncs the real directory of its new file, and a server may read that file.
-        let has_other_users = execution.has(Fact::HasNodes) || execution.has(Fact::UsesServer);
-        let needs_real = execution.end == End::WantsRealFiles || has_created && has_other_users;
-        self.places.may_append |= has_passed && execution.has(Fact::RehearsesAppend);
-        self.places.may_create |= needs_real || is_first && has_left_stand_ins;
-        before != (self.places.may_append, self.places.may_create)
-    }
-
-    fn reset_copy(&mut self) -> Next {
-        match self.copy.as_mut().map_or(Ok(false), WorkspaceCopy::reset) {
-            Ok(has_changed) => {
-                self.has_changed_copy = has_changed;
-                Next::GoOn
+    /// Provides what an `execution` was stopped for, or says why that is impossible. `None` if it was not stopped for a file.
+    fn grant(&mut self, execution: &Execution) -> Option<Result<(), String>> {
+        Some(match execution.end {
+            End::WantsCopy => self.extend_view(&execution.end_text.parse().ok()?),
+            End::WantsRelease => {
+                self.places.released.push(decode_path(&execution.end_text)?);
+                self.drop_view();
+                Ok(())
             }
-            Err(error) => {
-                self.give_up_copy(&error);
-                Next::Restart
-            }
+            End::WantsBuildPaths if !mem::replace(&mut self.places.shows_build_paths, true) => Ok(()),
+            End::WantsBuildPaths => Err(format!(
+                "a child process would start {}, and find no build there or an outdated one; pass it the path in `CARGO_BIN_EXE_<name>`",
+                self.places.shown(&decode_path(&execution.end_text)?)
+            )),
+            _ => return None,
+        })
+    }
+
+    fn extend_view(&mut self, wanted: &Wanted) -> Result<(), String> {
+        if let Some(error) = &self.view_error {
+            return Err(format!(
+                "it changes {}, which is not among the {SETTING}, and {error}",
+                self.places.shown(&wanted.path)
+            ));
         }
-    }
-
-    fn extend_copy(&mut self, wanted: &Path) {
-        let copy = self.copy.take().map_or_else(|| WorkspaceCopy::new(&self.directory, &self.places, wanted), Ok);
-        match copy.and_then(|mut copy| copy.extend(wanted).map(|()| copy)) {
-            Ok(copy) => self.copy = Some(copy),
-            Err(error) => self.give_up_copy(&error),
+        let view = self.view.take().map_or_else(|| PrivateView::new(&self.places), Ok);
+        match view.and_then(|mut view| Ok((view.extend(wanted)?, view))) {
+            Ok((nodes, view)) => (self.places.view.nodes, self.view) = (nodes, Some(view)),
+            // The test has to start anew in any case, because its process still has the old map.
+            Err(error) => self.give_up_view(&error),
         }
+        Ok(())
     }
 
-    fn give_up_copy(&mut self, error: &io::Error) {
-        (self.copy, self.copy_error) = (None, Some(format!("no private copy can be made: {error}")));
+    fn drop_view(&mut self) {
+        (self.view, self.places.view.nodes) = Default::default();
     }
 
-    fn records(&self) -> impl Iterator<Item = PathBuf> + use<> {
-        fs::read_dir(&self.places.records).into_iter().flatten().flatten().map(|entry| entry.path())
-    }
-
-    /// Counts an execution that has changed real files, and now and then deletes the records of the files that no longer exist.
-    fn prune_records(&mut self) -> io::Result<()> {
-        self.executions_with_changes += 1;
-        if !self.executions_with_changes.is_multiple_of(PRUNE_EVERY) {
-            return Ok(());
-        }
-        self.records()
-            .filter(|record| record.read_link().is_ok_and(|path| !exists(&path)))
-            .try_for_each(fs::remove_file)
-    }
-
-    /// A file that a schedule has created outside the workspace, and that is still there.
-    pub(super) fn created_file(&self) -> Option<PathBuf> {
-        self.records().filter_map(|record| record.read_link().ok()).filter(|path| exists(path)).min()
-    }
-
-    /// Whether the present run outside the simulator has begun to change the user's files.
-    pub(super) fn are_changing(&self) -> bool {
-        self.are_at_stake || self.places.records.join(CHANGE_MARK).exists()
-    }
-
-    /// Forgets, after a run outside the simulator, that the test's outputs were unwritten, and which files its schedules have created.
-    /// That run may have moved the user's data to one of those paths, so later schedules must treat all existing files as the user's.
-    pub(super) fn end_plain_run(&mut self) -> io::Result<()> {
-        _ = fs::remove_file(self.directory.join(OUTPUTS_MARK));
-        self.records().try_for_each(fs::remove_file)
-    }
-
-    /// Notes that the test's default schedule leaves changes in the workspace.
-    pub(super) fn note_outputs(&self) -> io::Result<()> {
-        File::create(self.directory.join(OUTPUTS_MARK)).map(drop)
-    }
-
-    /// Whether the test has outputs that no run has written to the real workspace yet.
-    pub(super) fn has_unwritten_outputs(&self) -> bool {
-        self.directory.join(OUTPUTS_MARK).exists()
+    fn give_up_view(&mut self, error: &io::Error) {
+        self.drop_view();
+        self.view_error = Some(format!("no private copy can be made: {error}"));
     }
 }

@@ -1,4 +1,4 @@
-//! Puts the copy of the workspace back into its first state, by comparing the tree with its list of entries.
+//! Puts the tree of the view back into its first state, by comparing the tree with its list of entries.
 //!
 //! Invariant: no symbolic link is followed. All that does not match its entry is removed before anything is created, so a link
 //! that the test has made cannot lead a write out of the tree.
@@ -19,11 +19,11 @@ pub(super) enum Kind {
     File {
         /// `None` for an empty placeholder.
         original: Option<PathBuf>,
-        /// The number of its hard links in the copy.
+        /// The number of its hard links in the tree.
         names: u64,
     },
     Symlink(PathBuf),
-    /// Another name of the file at this path of the copy.
+    /// Another name of the file at this path of the tree.
     HardLink(PathBuf),
 }
 
@@ -65,6 +65,10 @@ mod system {
             + Duration::new(metadata.ctime().unsigned_abs(), metadata.ctime_nsec().unsigned_abs() as u32)
     }
 
+    pub(super) fn owner(metadata: &Metadata) -> u32 {
+        metadata.uid()
+    }
+
     /// The permissions of a directory, with all rights for its owner.
     pub(super) fn accessible(metadata: &Metadata) -> Permissions {
         Permissions::from_mode(metadata.mode() | 0o700)
@@ -82,6 +86,10 @@ mod system {
 
     pub(super) fn status_changed(_: &Metadata) -> SystemTime {
         SystemTime::now()
+    }
+
+    pub(super) fn owner(_: &Metadata) -> u32 {
+        0
     }
 
     pub(super) fn accessible(metadata: &Metadata) -> Permissions {
@@ -115,12 +123,23 @@ pub(super) fn create_private(path: &Path) -> io::Result<File> {
     options.write(true).create_new(true).open(path)
 }
 
+/// Whether the file with this `metadata` belongs to the owner of the file at `path`.
+pub(super) fn have_same_owner(metadata: &Metadata, path: &Path) -> bool {
+    path.metadata().is_ok_and(|other| system::owner(metadata) == system::owner(&other))
+}
+
+/// Gives the owner all rights to `path`, if its `metadata` are those of a directory.
+pub(super) fn make_accessible(path: &Path, metadata: &Metadata) -> io::Result<()> {
+    if metadata.is_dir() && system::accessible(metadata) != metadata.permissions() {
+        fs::set_permissions(path, system::accessible(metadata))?;
+    }
+    Ok(())
+}
+
 /// Adds `path` and all below it to `found`. Each directory is made accessible, and is listed with its earlier metadata.
 fn list(path: PathBuf, metadata: Metadata, found: &mut BTreeMap<PathBuf, Metadata>) -> io::Result<()> {
     if metadata.is_dir() {
-        if system::accessible(&metadata) != metadata.permissions() {
-            fs::set_permissions(&path, system::accessible(&metadata))?;
-        }
+        make_accessible(&path, &metadata)?;
         for entry in fs::read_dir(&path)? {
             entry.and_then(|entry| list(entry.path(), entry.metadata()?, found))?;
         }
@@ -130,9 +149,11 @@ fn list(path: PathBuf, metadata: Metadata, found: &mut BTreeMap<PathBuf, Metadat
 }
 
 /// Like `fs::remove_dir_all`, but also for a tree with read-only directories.
-pub(super) fn remove_tree(root: &Path) -> io::Result<()> {
-    list(root.to_owned(), root.symlink_metadata()?, &mut BTreeMap::new())?;
-    fs::remove_dir_all(root)
+pub(in super::super) fn remove_tree(root: &Path) -> io::Result<()> {
+    fs::remove_dir_all(root).or_else(|_| {
+        list(root.to_owned(), root.symlink_metadata()?, &mut BTreeMap::new())?;
+        fs::remove_dir_all(root)
+    })
 }
 
 fn have_same_contents(first: &Path, second: &Path) -> io::Result<bool> {
@@ -195,12 +216,11 @@ impl Entry {
     }
 }
 
-/// Makes the tree at `root` match the `entries`. Returns whether any name, content or permission has differed.
-pub(super) fn reset(root: &Path, entries: &mut BTreeMap<PathBuf, Entry>) -> io::Result<bool> {
+/// Makes the tree at `root` match the `entries`.
+pub(super) fn reset(root: &Path, entries: &mut BTreeMap<PathBuf, Entry>) -> io::Result<()> {
     let (start, mut found) = (SystemTime::now(), BTreeMap::new());
     list(root.to_owned(), root.symlink_metadata()?, &mut found)?;
     let is_link = |entry: &Entry| matches!(entry.kind, Kind::HardLink(_));
-    let mut has_changed = false;
     // Hard links come after the files that they name, both here and below.
     for links in [false, true] {
         let is_wrong = |(path, now): &(&PathBuf, &Metadata)| {
@@ -211,16 +231,12 @@ pub(super) fn reset(root: &Path, entries: &mut BTreeMap<PathBuf, Entry>) -> io::
         for (path, is_directory) in wrong.into_iter().rev() {
             if is_directory { fs::remove_dir(&path) } else { fs::remove_file(&path) }?;
             found.remove(&path);
-            has_changed = true;
         }
     }
     for links in [false, true] {
         for (path, entry) in entries.iter_mut().filter(|(_, entry)| is_link(entry) == links) {
             match (found.get(path), &entry.kind) {
-                (None, _) => {
-                    entry.create(path)?;
-                    has_changed = true;
-                }
+                (None, _) => entry.create(path)?,
                 (Some(now), Kind::File { .. }) => entry.keep_file(path, now, start)?,
                 (Some(_), _) => {}
             }
@@ -231,7 +247,6 @@ pub(super) fn reset(root: &Path, entries: &mut BTreeMap<PathBuf, Entry>) -> io::
         if !is_same || system::accessible(source) != source.permissions() {
             fs::set_permissions(path, source.permissions())?;
         }
-        has_changed |= !is_same;
     }
-    Ok(has_changed)
+    Ok(())
 }

@@ -1,13 +1,17 @@
-//! The private copy on small trees of real files, with `find` as the judge of what a tree holds.
+//! The private view on small trees of real files, with `find` as the judge of what a tree holds.
 
 use super::{Next, UserFiles};
 use delay_driver::execution::Execution;
 use delay_sim::{
-    places::{Places, encode_path},
-    wire::{End, Fact},
+    places::{
+        Places, encode_path,
+        view::{Extent, Node, Wanted},
+    },
+    wire::End,
 };
 use std::{
     fs,
+    os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -45,27 +49,28 @@ impl Run {
     }
 
     fn copied(&self, path: &str) -> PathBuf {
-        self.files.places.copy.as_ref().unwrap().root.join(path)
+        self.files.places.view.private(&self.real(path)).unwrap()
     }
 
-    fn holes(&self) -> Vec<String> {
-        self.files.places.copy.as_ref().unwrap().holes.iter().map(|hole| self.files.places.shown(hole)).collect()
+    /// The paths whose contents are in the view.
+    fn private(&self) -> Vec<String> {
+        let nodes = self.files.places.view.nodes.iter().filter(|(_, node)| **node != Node::Hole);
+        nodes.map(|(path, _)| self.files.places.shown(path)).collect()
     }
 
     /// Settles an execution that has ended before a change of `path`. Returns why the test is not explored, if it is not.
-    fn want(&mut self, path: &str) -> Option<String> {
-        let end_text = encode_path(&self.real(path));
+    fn want(&mut self, path: &str, extent: Extent) -> Option<String> {
+        let end_text = Wanted { path: self.real(path), extent }.to_string();
         let mut execution = Execution { end: End::WantsCopy, end_text, ..Execution::default() };
         let next = self.files.settle(&mut execution).unwrap();
         assert_eq!(next == Next::Restart, execution.end == End::WantsCopy);
         execution.ended_by(End::EndangersFiles).map(str::to_owned)
     }
 
-    /// Settles an execution that has run a `script` in the copy. Returns whether the script counts as a change.
-    fn has_changed(&mut self, script: &str) -> bool {
+    /// Settles an execution that has run a `script` in the view of `data`.
+    fn execute(&mut self, script: &str) {
         shell(&self.copied("data"), script);
         assert_eq!(self.files.settle(&mut Execution::default()).unwrap(), Next::GoOn, "{script}");
-        self.files.has_changed_copy
     }
 }
 
@@ -76,46 +81,50 @@ impl Drop for Run {
 }
 
 #[test]
-fn only_the_way_to_a_change_is_copied_until_a_directory_moves() {
+fn only_what_a_call_needs_is_copied() {
     let mut run = Run::new();
-    assert_eq!(run.want("data/new"), None);
-    assert_eq!(run.holes(), ["data/big", "data/deep", "data/sealed", "data/twin", "other", "target"]);
-    assert_eq!(run.want("data/twin"), None);
-    assert_eq!(run.holes(), ["data/big", "data/deep/er", "data/sealed", "other", "target"]);
-    assert_eq!(run.want("data"), None);
-    assert_eq!(run.holes(), ["other", "target"]);
+    assert_eq!(run.want("data/a", Extent::File), None);
+    assert_eq!(run.private(), ["data/a"]);
+    assert_eq!(run.want("data/new", Extent::Name), None);
+    assert_eq!(shell(&run.copied("data"), "ls"), "a\n");
+    assert_eq!(run.want("data", Extent::Listing), None);
+    assert_eq!(shell(&run.copied("data"), "ls -F"), shell(&run.real("data"), "ls -F"));
+    assert_eq!(run.private(), ["data", "data/a"]);
+    assert_eq!(run.want("data/twin", Extent::File), None);
+    assert_eq!(run.private(), ["data", "data/a", "data/deep/b", "data/twin"]);
+    assert_eq!(run.want("data", Extent::Tree), None);
     assert_eq!(shell(&run.copied("data"), LISTING), shell(&run.real("data"), LISTING));
-    assert_eq!(
-        shell(&run.files.directory, "find . -perm /077 -maxdepth 0; find copy -maxdepth 1 -type f -perm /077"),
-        ""
-    );
+    assert!(run.files.places.view.private(&run.real("other/d")).is_none());
+    let directory = run.files.file.parent().unwrap();
+    assert_eq!(shell(directory, "find . -perm /077 -maxdepth 0; find v -maxdepth 1 -type f -perm /077"), "");
 }
 
 #[test]
 fn every_change_is_reset_and_none_reaches_the_workspace() {
     let mut run = Run::new();
-    assert_eq!([run.want("data"), run.want("data")], [None, None]);
-    let (first, workspace) = (shell(&run.copied(""), LISTING), shell(&run.real(""), LISTING));
+    assert_eq!(run.want("data", Extent::Tree), None);
+    let root = run.files.places.view.root.clone();
+    let (first, workspace) = (shell(&root, LISTING), shell(&run.real(""), LISTING));
     let link_out = format!("rm -r deep; ln -s '{}' deep", run.real("other").display());
-    for (script, is_change) in [
-        ("true", false),
-        ("mv big aside; mv aside big; echo 1 >new; chmod 600 new; mv new a", false),
-        ("touch a", false),
-        ("cp -p a time; echo 9 >a; touch -r time a; rm time", true),
-        ("echo more >>twin", true),
-        ("rm twin; cp deep/b twin", true),
-        ("ln a deep/a", true),
-        ("mv deep moved; ln -s moved deep", true),
-        (&link_out, true),
-        ("rm a; mkdir -p a/b; touch a/b/c; chmod 0 a/b a", true),
-        ("chmod 700 sealed; rm -r sealed", true),
-        ("chmod 700 sealed", true),
-        ("chmod 644 a", true),
-        ("ln -sfn a link", true),
-        ("rm -r deep big; mkfifo deep", true),
+    for script in [
+        "true",
+        "mv big aside; mv aside big; echo 1 >new; chmod 600 new; mv new a",
+        "touch a",
+        "cp -p a time; echo 9 >a; touch -r time a; rm time",
+        "echo more >>twin",
+        "rm twin; cp deep/b twin",
+        "ln a deep/a",
+        "mv deep moved; ln -s moved deep",
+        &link_out,
+        "rm a; mkdir -p a/b; touch a/b/c; chmod 0 a/b a",
+        "chmod 700 sealed; rm -r sealed",
+        "chmod 700 sealed",
+        "chmod 644 a",
+        "ln -sfn a link",
+        "rm -r deep big; mkfifo deep",
     ] {
-        assert_eq!(run.has_changed(script), is_change, "{script}");
-        assert_eq!(shell(&run.copied(""), LISTING), first, "{script}");
+        run.execute(script);
+        assert_eq!(shell(&root, LISTING), first, "{script}");
     }
     assert_eq!(shell(&run.real(""), LISTING), workspace);
 }
@@ -123,46 +132,53 @@ fn every_change_is_reset_and_none_reaches_the_workspace() {
 #[test]
 fn a_later_save_of_the_user_reaches_no_schedule() {
     let mut run = Run::new();
-    run.want("data/a");
+    run.want("data/a", Extent::Name);
     fs::write(run.real("data/a"), "saved").unwrap();
-    assert!(run.has_changed("rm a"));
+    run.execute("rm a");
     assert_eq!([run.copied("data/a"), run.real("data/a")].map(|it| fs::read_to_string(it).unwrap()), ["1\n", "saved"]);
 }
 
 #[test]
-fn records_of_removed_files_do_not_pile_up() {
+fn only_recorded_files_are_removed_from_a_released_directory() {
     let mut run = Run::new();
-    let records = run.files.places.records.clone();
-    std::os::unix::fs::symlink(run.real("data/a"), records.join("kept")).unwrap();
-    for number in 0..3 * super::PRUNE_EVERY {
-        std::os::unix::fs::symlink(run.real(&format!("gone-{number}")), records.join(number.to_string())).unwrap();
-        let mut execution = Execution { facts: [(Fact::LeavesFiles, String::new())].into(), ..Execution::default() };
-        run.files.settle(&mut execution).unwrap();
+    let shared = run.real("other");
+    run.files.places.shared.push(shared.clone());
+    let mut execution = Execution { end: End::WantsRelease, end_text: encode_path(&shared), ..Execution::default() };
+    assert_eq!(run.files.settle(&mut execution).unwrap(), Next::Restart);
+    run.files.begin().unwrap();
+    shell(
+        &shared,
+        "mkdir own mixed moved; touch own/a mixed/a mixed/foreign moved/a; chmod 500 own; ln -s ../data link",
+    );
+    let paths = ["own", "own/a", "mixed", "mixed/a", "moved", "link", "link/a", "missing"];
+    for (name, path) in ["0", "1", "2", "3", "4.tree", "5", "6", "7"].into_iter().zip(paths) {
+        symlink(shared.join(path), run.files.places.records.join(name)).unwrap();
     }
-    assert_eq!(run.files.records().collect::<Vec<_>>(), [records.join("kept")]);
+    assert_eq!(run.files.settle(&mut Execution::default()).unwrap(), Next::GoOn);
+    assert_eq!(shell(&shared, "find . ../data/a | LC_ALL=C sort"), ".\n../data/a\n./d\n./mixed\n./mixed/foreign\n");
 }
 
 #[test]
-fn a_tree_of_many_directories_takes_few_restarts() {
+fn a_tree_of_many_files_takes_few_restarts() {
     let mut run = Run::new();
-    shell(&run.real("other"), "for i in $(seq 50); do mkdir -p $i/inner; done");
+    shell(&run.real("other"), "for i in $(seq 200); do mkdir -p $i/inner; touch $i/inner/file; done");
     let mut restarts = 0;
-    for path in (1..=50).map(|number| format!("other/{number}/inner/new")) {
-        if run.files.places.copy.as_ref().is_none_or(|copy| copy.lacks(&run.real(&path))) {
-            assert_eq!(run.want(&path), None);
+    for path in (1..=200).map(|number| format!("other/{number}/inner/file")) {
+        if run.files.places.view.private(&run.real(&path)).is_none() {
+            assert_eq!(run.want(&path, Extent::File), None);
             restarts += 1;
         }
     }
     assert!(restarts < 15, "{restarts}");
-    assert_eq!(run.holes(), ["data", "target"]);
+    assert!(run.private().iter().all(|path| path.starts_with("other")));
 }
 
 #[test]
-fn a_file_that_is_too_large_leaves_the_test_open_and_frees_the_copy() {
+fn a_file_that_is_too_large_leaves_the_test_open_and_frees_the_view() {
     let mut run = Run::new();
     shell(&run.real(""), "truncate -s 3G data/big");
-    assert_eq!([run.want("data/a"), run.want("data/big")], [None, None]);
-    let why = run.want("data/big").unwrap();
+    assert_eq!([run.want("data/a", Extent::File), run.want("data/big", Extent::File)], [None, None]);
+    let why = run.want("data/big", Extent::File).unwrap();
     assert!(["data/big", "`disposable-paths`", "more than 2 GiB"].iter().all(|part| why.contains(part)), "{why}");
-    assert!(!run.files.has_copy() && !run.files.directory.join("copy").exists());
+    assert!(!run.files.has_view() && !run.files.places.view.root.exists());
 }

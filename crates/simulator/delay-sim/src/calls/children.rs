@@ -17,15 +17,16 @@ use crate::{
         snapshot,
     },
     real::{
-        guard,
-        outside::children::{adopt_orphans, is_wait_over, stop},
+        driver,
+        guard::{self, children::Start, executables::present_build},
+        outside::children::{is_wait_over, stop},
     },
     scheduler::Wait,
     turns::Sim,
     wire::{End, Fact, MILLISECOND, Rule},
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
-use std::ptr;
+use std::{ffi::CStr, path::Path, ptr};
 
 /// In the steps of a test, about the time of a short process.
 const WORK_PER_CHILD: u64 = 10_000;
@@ -34,12 +35,44 @@ const WORK_PER_CHILD: u64 = 10_000;
 const CHILD_TIME: u64 = MILLISECOND;
 
 /// Ends the execution unless the child that is about to start can be kept from changing the user's files.
-pub(super) fn guard_children(sim: &mut Sim) {
+pub(super) fn guard_children(sim: &mut Sim) -> Start {
     // A seccomp filter cannot be removed.
     snapshot::spend();
     expose(sim);
-    guard::children::prepare();
+    let start = guard::children::prepare();
     end_if_refused(sim);
+    start
+}
+
+/// The same in a run outside the simulation. Does nothing for any other call that is not simulated.
+pub(super) fn guard_plain_children() -> Option<Start> {
+    guard::is_outside_simulation().then(|| {
+        driver::tell(Fact::HasChildren, "");
+        guard::children::prepare()
+    })
+}
+
+/// libc's `posix_spawn` or `posix_spawnp`, for the present build if the `request` names one of its executables. The child begins in
+/// `directory`.
+///
+/// # Safety
+/// The fields of the `request` are valid arguments of that function.
+unsafe fn spawn_real(request: &Request, directory: &Path) -> i32 {
+    let Request { id, path, searches_path, actions, attributes, arguments, variables } = *request;
+    let built = present_build(CStr::from_ptr(path), searches_path, directory);
+    let spawn = if searches_path { posix_spawnp::real } else { posix_spawn::real };
+    spawn(id, built.as_deref().map_or(path, CStr::as_ptr), actions, attributes, arguments, variables)
+}
+
+/// Starts a program if that is possible, and otherwise a real child.
+///
+/// # Safety
+/// As for [`spawn_real`].
+unsafe fn spawn(sim: &mut Sim, request: &Request) -> i32 {
+    request.start(sim).unwrap_or_else(|why| {
+        let directory = request.directory(sim).unwrap_or_default();
+        sim.start_child(request.id, &why, || spawn_real(request, &directory))
+    })
 }
 
 impl Sim {
@@ -57,9 +90,8 @@ impl Sim {
         }
         self.outside.open_ports(self.scheduler, self.devices);
         let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());
-        adopt_orphans();
         counter::release();
-        guard_children(self);
+        let _start = guard_children(self);
         if self.scheduler.follows(Rule::ChildTime) {
             let time = CHILD_TIME.min(self.scheduler.time_to_next_timer());
             self.scheduler.clock.pass(time);
@@ -119,22 +151,42 @@ wrap! {
     fn fork(sim) -> i32 {
         programs::only_in_test(sim, "fork");
         sim.start_child(ptr::null(), "a child was started through `fork`, as for `pre_exec`", || fork::real())
+    } else {
+        if let Some(_start) = guard_plain_children() {
+            let child = fork::real();
+            if child == 0 { guard::exempt_thread(); }
+            return child;
+        }
+    }
+
+    // std calls this after a `fork`.
+    fn execvp(_sim, name: *const c_char, arguments: *const *const c_char) -> i32 where false => {
+        -1
+    } else {
+        if !guard::allows_exec() { return -1; }
+        if let Some(built) = present_build(CStr::from_ptr(name), true, "".as_ref()) { return execvp::real(built.as_ptr(), arguments); }
     }
 
     fn posix_spawn(
         sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
         attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
     ) -> i32 {
-        let request = Request { id, path, searches_path: false, actions, attributes, arguments, variables };
-        request.start(sim).unwrap_or_else(|why| sim.start_child(id, &why, || posix_spawn::real(id, path, actions, attributes, arguments, variables)))
+        spawn(sim, &Request { id, path, searches_path: false, actions, attributes, arguments, variables })
+    } else {
+        if let Some(_start) = guard_plain_children() {
+            return spawn_real(&Request { id, path, searches_path: false, actions, attributes, arguments, variables }, "".as_ref());
+        }
     }
 
     fn posix_spawnp(
         sim, id: *mut i32, path: *const c_char, actions: *const posix_spawn_file_actions_t,
         attributes: *const posix_spawnattr_t, arguments: *const *mut c_char, variables: *const *mut c_char,
     ) -> i32 {
-        let request = Request { id, path, searches_path: true, actions, attributes, arguments, variables };
-        request.start(sim).unwrap_or_else(|why| sim.start_child(id, &why, || posix_spawnp::real(id, path, actions, attributes, arguments, variables)))
+        spawn(sim, &Request { id, path, searches_path: true, actions, attributes, arguments, variables })
+    } else {
+        if let Some(_start) = guard_plain_children() {
+            return spawn_real(&Request { id, path, searches_path: true, actions, attributes, arguments, variables }, "".as_ref());
+        }
     }
 
     fn waitpid(sim, process: i32, status: *mut i32, options: i32) -> i32 {

@@ -13,7 +13,7 @@ use crate::{
     real::{
         descriptor,
         files::{self, descriptor_path, own_file},
-        guard, placeholders,
+        placeholders,
     },
     scheduler::{
         Scheduler,
@@ -205,10 +205,6 @@ impl Descriptor<'_> {
             libc::F_SETFD => self.set_closes_on_exec(number & libc::FD_CLOEXEC != 0, real),
             libc::F_GETFL if table.is_placeholder(fd) => descriptor::flags(kernel, fd),
             libc::F_SETFL => {
-                let appends = kernel.object(fd).is_none() && descriptor::flags(kernel, fd) & libc::O_APPEND != 0;
-                if appends && number & libc::O_APPEND == 0 && !guard::allows_overwriting(fd) {
-                    return -1;
-                }
                 let is_plain = number & !(libc::O_ACCMODE | libc::O_NONBLOCK) == 0;
                 self.set_flags(is_plain.then_some(number & libc::O_NONBLOCK == 0), real)
             }

@@ -3,6 +3,7 @@
 use super::{
     buffers,
     descriptors::{Descriptor, expose, not_modelled},
+    paths::{is_own_link, read_link},
 };
 use crate::{
     devices::{fault_points::Before, incident::Call},
@@ -143,13 +144,7 @@ struct Write<'a> {
 /// # Safety
 /// `path` is null or a C string.
 pub(super) unsafe fn own_path(sim: &mut Sim, path: *const c_char) -> *const c_char {
-    if path.is_null() || CStr::from_ptr(path) != c"/proc/self/exe" {
-        return path;
-    }
-    if sim.programs.child().is_none() && frames::site().is_direct() {
-        sim.scheduler.facts.learn(Fact::ReadsOwnPath, "");
-    }
-    sim.programs.child().map_or(path, |it| it.path.as_ptr())
+    sim.programs.child().filter(|_| is_own_link(path)).map_or(path, |it| it.path.as_ptr())
 }
 
 /// Exposes the descriptors before the program looks at them through `path`, as with `/proc/self/fd`.
@@ -314,22 +309,26 @@ impl Descriptor<'_> {
     }
 }
 
+/// Notes that a `function` opens a stream of libc in this `mode`. libc writes to a stream without passing through the wrappers.
+///
+/// # Safety
+/// `mode` is a C string.
+unsafe fn note_stream(sim: &mut Sim, function: &str, mode: *const c_char) {
+    if flags_of_stream(CStr::from_ptr(mode).to_bytes()) != libc::O_RDONLY {
+        not_modelled(sim, &format!("`{function}` for writing"));
+    }
+}
+
 /// Makes a `call` that opens the file at `path` as a stream of libc. The call gets the path that the guard has chosen.
 ///
 /// # Safety
 /// `path` is null or a C string, and `mode` is a C string.
 unsafe fn open_stream(
-    sim: &mut Sim,
-    function: &str,
     (path, mode): (*const c_char, *const c_char),
     call: impl FnOnce(*const c_char) -> *mut libc::FILE,
 ) -> *mut libc::FILE {
-    let flags = flags_of_stream(CStr::from_ptr(mode).to_bytes());
-    // libc writes to a stream without passing through the wrappers.
-    if flags != libc::O_RDONLY {
-        not_modelled(sim, &format!("`{function}` for writing"));
-    }
-    let mut arguments = [path.expose_provenance(), flags as usize, 0, 0, 0, 0];
+    let mut arguments =
+        [path.expose_provenance(), flags_of_stream(CStr::from_ptr(mode).to_bytes()) as usize, 0, 0, 0, 0];
     let Some(_paths) = guard::check(Signature::Open, &mut arguments) else { return ptr::null_mut() };
     call(ptr::with_exposed_provenance(arguments[0]))
 }
@@ -528,7 +527,7 @@ wrap! {
     }
 
     // libc closes the descriptor of a directory or of a stream without passing through the wrappers.
-    fn fdopendir(sim, fd: i32) -> *mut libc::DIR {
+    fn fdopendir(sim, fd: i32) -> *mut libc::DIR as Fdopendir {
         sim.devices.kernel.table().give_away(fd);
         fdopendir::real(fd)
     }
@@ -576,11 +575,9 @@ wrap! {
     fn readlink(sim, path: *const c_char, buffer: *mut c_char, length: usize) -> isize as Lstat {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         expose_if_listed(sim, path);
-        let target = own_path(sim, path);
-        if target == path { return libc::readlink(path, buffer, length); }
-        let length = length.min(libc::strlen(target));
-        buffer.copy_from(target, length);
-        length as isize
+        read_link(sim.programs.child().map(|it| &*it.path), path, buffer, length)
+    } else {
+        if guard::is_outside_simulation() { return read_link(None, path, buffer, length); }
     }
 
     fn fsync(sim, fd: i32) -> i32 {
@@ -592,25 +589,38 @@ wrap! {
     }
 
     fn fopen(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        open_stream(sim, "fopen", (path, mode), |path| fopen::real(path, mode))
+        note_stream(sim, "fopen", mode);
+        open_stream((path, mode), |path| fopen::real(path, mode))
+    } else {
+        if guard::is_outside_simulation() { return open_stream((path, mode), |path| fopen::real(path, mode)); }
     }
 
     fn fopen64(sim, path: *const c_char, mode: *const c_char) -> *mut libc::FILE {
-        open_stream(sim, "fopen", (path, mode), |path| fopen64::real(path, mode))
+        note_stream(sim, "fopen", mode);
+        open_stream((path, mode), |path| fopen64::real(path, mode))
+    } else {
+        if guard::is_outside_simulation() { return open_stream((path, mode), |path| fopen64::real(path, mode)); }
     }
 
     fn fdopen(sim, fd: i32, mode: *const c_char) -> *mut libc::FILE {
         expose(sim);
         if sim.devices.kernel.object(fd).is_none() { sim.devices.kernel.table().give_away(fd); }
-        open_stream(sim, "fdopen", (ptr::null(), mode), |_| fdopen::real(fd, mode))
+        note_stream(sim, "fdopen", mode);
+        fdopen::real(fd, mode)
     }
 
     fn freopen(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
-        open_stream(sim, "freopen", (path, mode), |path| freopen::real(path, mode, stream))
+        note_stream(sim, "freopen", mode);
+        open_stream((path, mode), |path| freopen::real(path, mode, stream))
+    } else {
+        if guard::is_outside_simulation() { return open_stream((path, mode), |path| freopen::real(path, mode, stream)); }
     }
 
     fn freopen64(sim, path: *const c_char, mode: *const c_char, stream: *mut libc::FILE) -> *mut libc::FILE {
-        open_stream(sim, "freopen", (path, mode), |path| freopen64::real(path, mode, stream))
+        note_stream(sim, "freopen", mode);
+        open_stream((path, mode), |path| freopen64::real(path, mode, stream))
+    } else {
+        if guard::is_outside_simulation() { return open_stream((path, mode), |path| freopen64::real(path, mode, stream)); }
     }
 
     fn aio_write(sim, request: *mut c_void) -> i32 {

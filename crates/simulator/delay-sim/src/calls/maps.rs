@@ -4,10 +4,7 @@ use super::descriptors::not_modelled;
 use crate::{
     devices::incident::Call,
     machine::errno::answer,
-    real::{
-        descriptor::{self, regular_file},
-        guard,
-    },
+    real::descriptor::{self, regular_file},
     turns::{Sim, incident::Faults},
     wire::Rule,
 };
@@ -35,10 +32,6 @@ impl Sim {
         let is_shared = flags & libc::MAP_SHARED != 0;
         // `mprotect` can make the map writable later, so only the mode of the file counts.
         let is_writable = || descriptor::flags(&self.devices.kernel, fd) & libc::O_ACCMODE == libc::O_RDWR;
-        // A file that was opened for appending can be overwritten through its map.
-        if is_shared && is_writable() && !guard::allows_overwriting(fd) {
-            return address;
-        }
         if !is_shared
             || regular_file(&self.devices.kernel, fd).is_none()
             || !self.scheduler.follows(Rule::PowerCuts)

@@ -1,11 +1,22 @@
 //! The functions on paths at which the simulator never switches threads. They have wrappers so that the guard (`real/guard/`) can refuse or redirect them.
 
-use super::{children::guard_children, syscalls::guarded_system_call};
-use crate::{machine::errno::set_errno, places::signatures::Signature, real::guard, turns::Sim};
+use super::{
+    children::{guard_children, guard_plain_children},
+    files,
+    syscalls::guarded_system_call,
+};
+use crate::{
+    machine::errno::{fail, set_errno},
+    real::guard::{self, executables},
+    turns::Sim,
+};
 use libc::{c_char, c_void};
 use std::{
-    ffi::{CStr, OsStr},
+    env,
+    ffi::{CStr, CString, OsStr},
+    fs,
     os::unix::ffi::OsStrExt as _,
+    path::PathBuf,
     ptr,
 };
 
@@ -65,30 +76,63 @@ stat! {
     [fstatat, fstatat64] (directory: i32, path: usize, status: usize, flags: i32) => (directory, path, status, flags);
 }
 
-/// Whether the guard allows a call with this `signature` on the file of a shared memory object.
+/// The file of a shared memory object. libc would open that file without passing through the wrappers.
 ///
 /// # Safety
 /// `name` is a C string.
-unsafe fn allows_shared_memory(signature: Signature, name: *const c_char, flags: i32) -> bool {
-    let path = [b"/dev/shm/", CStr::from_ptr(name).to_bytes_with_nul()].concat();
-    guard::check(signature, &mut [path.as_ptr().expose_provenance(), flags as usize, 0, 0, 0, 0]).is_some()
+unsafe fn shared_memory_file(name: *const c_char) -> CString {
+    CString::from_vec_unchecked([b"/dev/shm/", CStr::from_ptr(name).to_bytes()].concat())
 }
 
-/// Makes a `call` that writes a real path, and returns the path by which the test knows that file. The path is written to
-/// `buffer`, or to a new block if that is null.
+/// # Safety
+/// As for `shm_open`.
+unsafe fn open_shared_memory(name: *const c_char, flags: i32, mode: u32) -> i32 {
+    let letters = CStr::from_ptr(name).to_bytes().iter().skip_while(|byte| **byte == b'/');
+    if letters.clone().count() == 0 || letters.into_iter().any(|byte| *byte == b'/') {
+        return fail(libc::EINVAL);
+    }
+    files::open::real(shared_memory_file(name).as_ptr(), flags | libc::O_NOFOLLOW | libc::O_CLOEXEC, mode)
+}
+
+/// Whether `path` is the link from which a process learns the path of its own executable.
 ///
 /// # Safety
-/// `buffer` is null, or can be written for `size` bytes. `call` returns null, or fills its argument with a C string.
-unsafe fn visible_path(
-    buffer: *mut c_char,
-    size: usize,
-    call: impl FnOnce(&mut [c_char]) -> *mut c_char,
-) -> *mut c_char {
-    let mut real = vec![0; libc::PATH_MAX as usize];
-    if call(&mut real).is_null() {
-        return ptr::null_mut();
-    }
-    let path = guard::visible(OsStr::from_bytes(CStr::from_ptr(real.as_ptr()).to_bytes()).into());
+/// `path` is null or a C string.
+pub(super) unsafe fn is_own_link(path: *const c_char) -> bool {
+    !path.is_null() && CStr::from_ptr(path) == c"/proc/self/exe"
+}
+
+/// The path of the running executable. `program` is that path, unless the test itself is running.
+fn own_executable(program: Option<&CStr>) -> Option<&CStr> {
+    executables::note_reading();
+    program.or(executables::test_path())
+}
+
+/// `readlink`, with the paths that the test knows in the links of `/proc`. `program` is as for [`own_executable`].
+///
+/// # Safety
+/// The other arguments are valid for that function.
+pub(super) unsafe fn read_link(program: Option<&CStr>, path: *const c_char, buffer: *mut c_char, size: usize) -> isize {
+    let name = if path.is_null() { &[] } else { CStr::from_ptr(path).to_bytes() };
+    let target = if is_own_link(path) {
+        own_executable(program).map(|it| OsStr::from_bytes(it.to_bytes()).into())
+    } else if name.starts_with(b"/proc/") && guard::may_redirect(&[]) {
+        guard::exempt(|| fs::read_link(OsStr::from_bytes(name))).ok().map(guard::visible)
+    } else {
+        None
+    };
+    let Some(target) = target.map(PathBuf::into_os_string) else { return files::readlink::real(path, buffer, size) };
+    let length = size.min(target.len());
+    buffer.copy_from(target.as_bytes().as_ptr().cast(), length);
+    length as isize
+}
+
+/// Returns a `path` as `getcwd` does: in `buffer`, or in a new block if that is null. An error sets `errno`.
+///
+/// # Safety
+/// `buffer` is null, or can be written for `size` bytes.
+unsafe fn return_path(path: Result<PathBuf, i32>, buffer: *mut c_char, size: usize) -> *mut c_char {
+    let Ok(path) = path.map_err(set_errno) else { return ptr::null_mut() };
     let bytes = [path.as_os_str().as_bytes(), b"\0"].concat();
     let size = if buffer.is_null() && size == 0 { bytes.len() } else { size };
     if bytes.len() > size {
@@ -102,32 +146,90 @@ unsafe fn visible_path(
     buffer
 }
 
+/// `getcwd` in the view.
+///
+/// # Safety
+/// As for libc's function.
+unsafe fn working_directory(buffer: *mut c_char, size: usize) -> *mut c_char {
+    let real = guard::exempt(env::current_dir).map_err(|error| error.raw_os_error().unwrap_or(libc::ENOENT));
+    return_path(real.map(guard::visible), buffer, size)
+}
+
+/// `realpath` in the view. `program` is as for [`own_executable`].
+///
+/// # Safety
+/// As for libc's function.
+unsafe fn canonicalize(program: Option<&CStr>, path: *const c_char, buffer: *mut c_char) -> *mut c_char {
+    if path.is_null() {
+        return realpath::real(path, buffer);
+    }
+    let path = is_own_link(path).then(|| own_executable(program)).flatten().unwrap_or(CStr::from_ptr(path));
+    let size = if buffer.is_null() { 0 } else { libc::PATH_MAX as usize };
+    guard::canonical(path.to_bytes())
+        .map_or_else(|| realpath::real(path.as_ptr(), buffer), |it| return_path(it, buffer, size))
+}
+
+/// `tmpfile`, but in `TMPDIR`. glibc's always uses `/tmp`, and does not pass through the wrappers.
+fn temporary_stream() -> *mut libc::FILE {
+    let Ok(directory) = CString::new(env::temp_dir().as_os_str().as_bytes()) else { return ptr::null_mut() };
+    // SAFETY: both strings end in a zero byte, and the stream takes over the new descriptor.
+    unsafe {
+        match files::open::real(directory.as_ptr(), libc::O_RDWR | libc::O_TMPFILE | libc::O_EXCL, 0o600) {
+            -1 => ptr::null_mut(),
+            fd => files::fdopen::real(fd, c"w+".as_ptr()),
+        }
+    }
+}
+
 wrap! {
-    fn getcwd(_sim, buffer: *mut c_char, size: usize) -> *mut c_char where guard::redirects() => {
-        visible_path(buffer, size, |real| getcwd::real(real.as_mut_ptr(), real.len()))
+    fn getcwd(_sim, buffer: *mut c_char, size: usize) -> *mut c_char where guard::may_redirect(&[]) => {
+        working_directory(buffer, size)
+    } else {
+        if guard::is_outside_simulation() { return working_directory(buffer, size); }
     }
 
-    fn realpath(_sim, path: *const c_char, buffer: *mut c_char) -> *mut c_char as Stat where guard::redirects() => {
-        let size = if buffer.is_null() { 0 } else { libc::PATH_MAX as usize };
-        visible_path(buffer, size, |real| realpath::real(path, real.as_mut_ptr()))
+    fn realpath(sim, path: *const c_char, buffer: *mut c_char) -> *mut c_char as Stat {
+        canonicalize(sim.programs.child().map(|it| &*it.path), path, buffer)
+    } else {
+        if guard::is_outside_simulation() { return canonicalize(None, path, buffer); }
     }
 
     fn shm_open(_sim, name: *const c_char, flags: i32, mode: u32) -> i32 {
-        if allows_shared_memory(Signature::Open, name, flags) { shm_open::real(name, flags, mode) } else { -1 }
+        open_shared_memory(name, flags, mode)
+    } else {
+        if guard::is_outside_simulation() { return open_shared_memory(name, flags, mode); }
     }
 
     fn shm_unlink(_sim, name: *const c_char) -> i32 {
-        if allows_shared_memory(Signature::Unlink, name, 0) { shm_unlink::real(name) } else { -1 }
+        files::unlink::real(shared_memory_file(name).as_ptr())
+    } else {
+        if guard::is_outside_simulation() { return files::unlink::real(shared_memory_file(name).as_ptr()); }
+    }
+
+    fn tmpfile(_sim) -> *mut libc::FILE {
+        temporary_stream()
+    } else {
+        if guard::is_outside_simulation() { return temporary_stream(); }
+    }
+
+    fn tmpfile64(_sim) -> *mut libc::FILE {
+        temporary_stream()
+    } else {
+        if guard::is_outside_simulation() { return temporary_stream(); }
     }
 
     // These two start their shell without the wrapper of `posix_spawn`.
     fn system(sim, command: *const c_char) -> i32 {
-        guard_children(sim);
+        let _start = guard_children(sim);
         system::real(command)
+    } else {
+        if let Some(_start) = guard_plain_children() { return system::real(command); }
     }
 
     fn popen(sim, command: *const c_char, mode: *const c_char) -> *mut c_void {
-        guard_children(sim);
+        let _start = guard_children(sim);
         popen::real(command, mode)
+    } else {
+        if let Some(_start) = guard_plain_children() { return popen::real(command, mode); }
     }
 }

@@ -5,7 +5,10 @@ use crate::{
     loader::{self, Image, Loader},
     machine::frames,
     real::{
-        guard,
+        guard::{
+            self,
+            executables::{self, candidates, is_executable},
+        },
         programs::{FileAction, Program, Programs, Resources},
         surroundings::{Strings, Surroundings, copy_strings, open_directory},
     },
@@ -19,10 +22,9 @@ use crate::{
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
 use std::{
     collections::btree_map::Entry,
-    env,
-    ffi::{CStr, CString, OsStr},
+    ffi::{CStr, OsStr},
     io,
-    os::unix::{ffi::OsStrExt as _, fs::PermissionsExt as _},
+    os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
 };
 
@@ -56,9 +58,7 @@ impl Request {
         let foreign = || format!("`{shown}` is none of the workspace's binaries");
         let loader = Loader::get().filter(|_| sim.scheduler.follows(Rule::Programs)).ok_or_else(foreign)?;
         let actions = sim.programs.file_actions.get(&self.actions.addr()).cloned().unwrap_or_default();
-        let change =
-            |it: &FileAction| if let FileAction::ChangeDirectory(path) = it { Some(path.clone()) } else { None };
-        let directory = actions.iter().filter_map(change).reduce(|first, next| first.join(next));
+        let directory = self.directory(sim);
         let path = self.find(sim, directory.as_deref().unwrap_or(".".as_ref())).ok_or_else(foreign)?;
         let index = loader.identify(&path).ok_or_else(foreign)?;
         let executable = &loader.executables[index];
@@ -74,17 +74,25 @@ impl Request {
             .map_or_else(|error| error.raw_os_error().unwrap_or(libc::EINVAL), |it| self.launch(sim, image, &path, it)))
     }
 
+    /// The working directory of the child, if the request changes that.
+    pub(super) fn directory(&self, sim: &Sim) -> Option<PathBuf> {
+        let change =
+            |it: &FileAction| if let FileAction::ChangeDirectory(path) = it { Some(path.clone()) } else { None };
+        sim.programs
+            .file_actions
+            .get(&self.actions.addr())?
+            .iter()
+            .filter_map(change)
+            .reduce(|first, next| first.join(next))
+    }
+
     /// The canonical path of the executable file, for a child that begins in `directory`.
     ///
     /// # Safety
     /// As for [`Self::start`].
     unsafe fn find(&self, sim: &mut Sim, directory: &Path) -> Option<PathBuf> {
         let name = as_path(own_path(sim, self.path));
-        let is_searched = self.searches_path && !name.as_os_str().as_bytes().contains(&b'/');
-        let places = if is_searched { env::var_os("PATH")? } else { ".".into() };
-        let is_executable =
-            |path: &PathBuf| path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
-        env::split_paths(&places).map(|place| directory.join(place).join(name)).find(is_executable)?.canonicalize().ok()
+        candidates(name, self.searches_path, directory).iter().find(|path| is_executable(path))?.canonicalize().ok()
     }
 
     /// Fails with the end of a sentence if this start of the `executable` cannot be simulated.
@@ -151,7 +159,7 @@ impl Request {
         sim.programs.all.push(Program {
             name: name.clone(),
             image: Some(image),
-            path: CString::new(guard::visible(path.to_owned()).as_os_str().as_bytes()).unwrap_or_default(),
+            path: executables::own_path(path.to_owned()),
             parent,
             group: if changes_group {
                 sim.programs.with_id(group).unwrap_or(number)

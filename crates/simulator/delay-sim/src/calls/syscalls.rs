@@ -102,18 +102,21 @@ pub(super) unsafe fn guarded_system_call(number: c_long, mut arguments: Argument
     if matches!(checked, Some(None)) { -1 } else { syscall::real(number, a1, a2, a3, a4, a5, a6) }
 }
 
-/// `openat2`. Its options can forbid the absolute path of a redirected call, so it fails like on an older kernel if there is a copy.
+/// `openat2`. Its options can forbid the absolute path of a redirected call, so such a call fails as on an older kernel.
 ///
 /// # Safety
 /// The `arguments` are valid for that call.
 unsafe fn open_with_options(arguments: Arguments) -> c_long {
-    let [directory, path, options, ..] = arguments;
+    let [directory, path, options, size, ..] = arguments;
     // The flags are the first field of the options.
     let flags = std::ptr::with_exposed_provenance::<usize>(options).as_ref().copied().unwrap_or(0);
-    if guard::check(Signature::Openat, &mut [directory, path, flags, 0, 0, 0]).is_none() {
-        return -1;
+    let mut checked = [directory, path, flags, 0, 0, 0];
+    match guard::check(Signature::Openat, &mut checked) {
+        None => -1,
+        // Callers try the call once, and then expect it to work for all paths.
+        Some(_) if checked[1] != path || guard::may_redirect(&[]) => fail(libc::ENOSYS),
+        Some(_) => syscall::real(libc::SYS_openat2, directory, path, options, size, 0, 0),
     }
-    if guard::redirects() { fail(libc::ENOSYS) } else { guarded_system_call(libc::SYS_openat2, arguments) }
 }
 
 wrap! {
@@ -150,6 +153,14 @@ wrap! {
                 }
                 guarded_system_call(number, [a1, a2, a3, a4, a5, a6])
             }
+        }
+    } else {
+        if guard::is_outside_simulation() {
+            return match number {
+                libc::SYS_io_uring_setup => fail(libc::ENOSYS),
+                libc::SYS_openat2 => open_with_options([a1, a2, a3, a4, a5, a6]),
+                _ => guarded_system_call(number, [a1, a2, a3, a4, a5, a6]),
+            };
         }
     }
 

@@ -12,9 +12,11 @@ use crate::{
         errno::{answer, checked, fail},
         frames,
     },
+    places::signatures::Signature,
     real::{
         address,
         descriptor::{is_blocking, is_datagram_socket, is_ready, is_stream},
+        guard,
     },
     scheduler::node_clock::NodeClock,
     turns::{
@@ -226,7 +228,7 @@ impl Transfer<'_> {
             }
             None => answer(Descriptor { sim: self.sim, fd }.write_all(flags, buffers::length(&asked), |_, sent| {
                 if sent == 0 {
-                    return checked(libc::sendmsg(fd, &raw const asked, flags | libc::MSG_DONTWAIT));
+                    return checked(send_in_view(fd, asked, flags | libc::MSG_DONTWAIT));
                 }
                 let rest = &buffers::gather(&asked)[sent..];
                 checked(libc::send(fd, rest.as_ptr().cast(), rest.len(), flags | libc::MSG_DONTWAIT))
@@ -355,4 +357,16 @@ impl Transfer<'_> {
             .send_datagram(socket, to, &buffers::gather(message), class, &delays)
             .map(|length| length as isize)
     }
+}
+
+/// libc's `sendmsg`, for a `message` whose address may be a socket in the view.
+///
+/// # Safety
+/// As for that function.
+unsafe fn send_in_view(fd: i32, mut message: msghdr, flags: i32) -> isize {
+    let mut arguments = [fd as usize, message.msg_name.expose_provenance(), message.msg_namelen as usize, 0, 0, 0];
+    let Some(_address) = guard::check(Signature::Connect, &mut arguments) else { return -1 };
+    (message.msg_name, message.msg_namelen) =
+        (std::ptr::with_exposed_provenance_mut(arguments[1]), arguments[2] as u32);
+    libc::sendmsg(fd, &raw const message, flags)
 }

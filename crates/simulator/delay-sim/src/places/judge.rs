@@ -1,25 +1,23 @@
 //! Decides what becomes of a call on a path: whether the call is made, and on which real file. `mod.rs` has the rules.
 
 pub(crate) use super::walk::Caller;
-use super::{Place, Places, SETTING, walk::Entry};
+use super::{
+    Place, Places, SETTING, TREE_EXTENSION, moved, permission,
+    view::{Extent, Node, Wanted},
+    walk::Entry,
+};
 use crate::wire::{Fact, mix_bytes};
 use std::{
     collections::BTreeMap,
-    fs::{self, FileType},
-    io,
+    fs,
+    io::ErrorKind,
     os::unix::{
         ffi::OsStrExt as _,
-        fs::{FileTypeExt as _, lchown, symlink},
+        fs::{FileTypeExt as _, MetadataExt as _, lchown, symlink},
     },
     path::{Path, PathBuf},
-    sync::{
-        Mutex, MutexGuard, OnceLock, PoisonError,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::{Mutex, MutexGuard, PoisonError},
 };
-
-/// A larger file gets no stand-in, so even the first append goes to the real file. Such a file is assumed to be a log.
-const REHEARSAL_BYTES_MAX: u64 = 256 << 20;
 
 /// What a call does to a file that exists.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,11 +25,16 @@ pub(crate) enum Effect {
     None,
     /// The call changes nothing, but shows the entries of a directory.
     Lists,
-    Appends,
-    /// The call changes the contents or the metadata, or gives the file another name through which it can be changed.
-    Overwrites,
-    /// The call takes the name away from the file or directory.
-    Unlinks,
+    Executes,
+    /// The call opens the file for writing.
+    Writes,
+    /// The call changes the length or the metadata, or gives the file another name through which it can be changed.
+    Alters,
+    Removes,
+    /// The call renames the file or directory, or puts another one in its place.
+    Moves,
+    /// The call creates a file without a name in this directory.
+    Fills,
 }
 
 /// How a call uses one of its paths.
@@ -46,48 +49,58 @@ pub(crate) struct Access {
 
 impl Access {
     pub(crate) fn may_change(self) -> bool {
-        self.creates || !matches!(self.effect, Effect::None | Effect::Lists)
+        self.creates || !matches!(self.effect, Effect::None | Effect::Lists | Effect::Executes)
+    }
+
+    /// What has to be private for this access to an `entry`. `None` if the call changes no file.
+    fn extent(self, entry: &Entry) -> Option<Extent> {
+        let Some(kind) = entry.kind else { return self.creates.then_some(Extent::Name) };
+        match self.effect {
+            Effect::None | Effect::Lists | Effect::Executes | Effect::Fills => None,
+            Effect::Writes => (kind.is_file() || kind.is_block_device()).then_some(Extent::File),
+            Effect::Alters => (!kind.is_char_device()).then_some(Extent::File),
+            Effect::Removes => Some(Extent::Name),
+            Effect::Moves => Some(Extent::Tree),
+        }
     }
 }
 
 /// Why a call is not made.
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) enum Denial {
-    /// The path cannot be resolved, so the call fails with this error number.
+    /// The kernel would fail the call with this error number.
     Error(i32),
-    /// The call would change this path of the workspace, which has not been copied.
-    NeedsCopy(PathBuf),
-    /// The call needs the test's new files at their real paths. For example, a child process or a directory listing would miss a stand-in.
-    NeedsRealFiles,
+    NeedsCopy(Wanted),
+    /// The test can go on only once this directory is released.
+    NeedsRelease(PathBuf),
+    /// A real child would execute this path of `cargo test`, where only the view has the present build.
+    NeedsBuildPaths(PathBuf),
     /// Exploring the test would endanger the user's files. The text is the reason for the `OPEN` result.
     Unsafe(String),
 }
 
-/// The private file or directory that takes the place of a path during a rehearsal.
-#[derive(Clone)]
-pub(super) struct StandIn {
-    pub(super) real: PathBuf,
-    /// True if the test has created the path. Otherwise the stand-in is a copy of a user's file, to which the test appends.
-    is_new: bool,
+/// What one execution has done so far.
+#[derive(Default)]
+struct Progress {
+    /// A path that has changed in the view. One whose directory cannot be released takes precedence.
+    change: Option<(PathBuf, Option<PathBuf>)>,
+    /// How many threads are starting a real child at this moment.
+    starts: usize,
+    has_started_child: bool,
+    /// The facts that have been told.
+    told: Vec<Fact>,
 }
 
 /// Applies the rules during one execution.
-#[derive(Default)]
 pub(crate) struct Judge {
     pub(crate) places: Places,
-    stand_ins: Mutex<BTreeMap<PathBuf, StandIn>>,
-    /// True once there is a stand-in.
-    is_rehearsal: AtomicBool,
-    /// The first file to which an append was rehearsed.
-    appended: OnceLock<PathBuf>,
-    /// True once the execution has changed a real file that later executions will see.
-    has_lasting_change: AtomicBool,
-    has_child: AtomicBool,
-}
-
-/// Writing to one of these changes no file.
-fn is_stream(kind: FileType) -> bool {
-    kind.is_char_device() || kind.is_fifo() || kind.is_socket()
+    /// The visible path of each private one.
+    pub(super) visible_paths: BTreeMap<PathBuf, PathBuf>,
+    /// Returns whether a real child, or a descendant of one, still exists.
+    has_children: fn() -> bool,
+    /// Reports a fact at once, since the execution may be killed.
+    tell: fn(Fact, &str),
+    progress: Mutex<Progress>,
 }
 
 /// `real` with the end of the program's `path`, since the kernel treats `a/` and `a/.` differently from `a`.
@@ -100,174 +113,280 @@ fn with_ending_of(path: &[u8], real: PathBuf) -> PathBuf {
 }
 
 impl Judge {
-    pub(crate) fn new(places: Places) -> Self {
-        Self { places, ..Self::default() }
+    pub(crate) fn new(places: Places, has_children: fn() -> bool, tell: fn(Fact, &str)) -> Self {
+        let inverse = |(path, node): (&PathBuf, &Node)| match node {
+            Node::Sparse(private) | Node::Whole(private) => Some((private.clone(), path.clone())),
+            Node::Hole => None,
+        };
+        let visible_paths = places.view.nodes.iter().filter_map(inverse).collect();
+        Self { places, visible_paths, has_children, tell, progress: Mutex::default() }
     }
 
-    /// Whether some paths lead to other files than the kernel would find.
-    pub(crate) fn redirects(&self) -> bool {
-        self.places.copy.is_some() || self.is_rehearsal.load(Relaxed)
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Judges a call on a `path` from a `directory` descriptor, or on that descriptor if the path is empty.
+    /// Tells each of these `facts` once, with the `path` that has caused it.
+    fn learn(&self, facts: &[Fact], path: &Path) {
+        for fact in facts {
+            if !self.progress().told.contains(fact) {
+                self.progress().told.push(*fact);
+                (self.tell)(*fact, &self.places.shown(path));
+            }
+        }
+    }
+
+    /// Whether `path` may lead to another file than the kernel would find. This check makes no system call.
+    pub(crate) fn may_redirect(&self, path: &[u8]) -> bool {
+        !self.places.view.nodes.is_empty() || self.may_be_output(path)
+    }
+
+    /// Whether `path` has the name of one of the build's outputs in it. This check allocates no memory.
+    pub(crate) fn may_be_output(&self, path: &[u8]) -> bool {
+        let mut names =
+            self.places.view.outputs.keys().filter_map(|it| it.as_os_str().as_bytes().rsplit(|it| *it == b'/').next());
+        names.any(|name| path.split(|byte| *byte == b'/').any(|part| part == name))
+    }
+
+    /// The entry that a call with this `access` uses, if that has a name.
+    fn entry(&self, caller: Caller, (directory, path): (i32, &[u8]), access: Access) -> Result<Option<Entry>, i32> {
+        if access.effect == Effect::Fills {
+            return self.walk(caller, directory, &[path, b"/(unnamed)"].concat(), false);
+        }
+        let changes_name = access.creates || matches!(access.effect, Effect::Removes | Effect::Moves);
+        self.walk(caller, directory, path, access.follows || path.ends_with(b"/") && !changes_name)
+    }
+
+    /// Judges a call of the test on a `path` from a `directory` descriptor, or on that descriptor if the path is empty.
     /// Returns the absolute path that the call has to use instead, if there is one.
-    pub(crate) fn check(
-        &self,
-        caller: Caller,
-        (directory, path): (i32, &[u8]),
-        access: Access,
-    ) -> Result<Option<PathBuf>, Denial> {
-        let follows = access.follows || path.ends_with(b"/") && !access.creates && access.effect != Effect::Unlinks;
-        let Some(entry) = self.walk(caller, directory, path, follows).map_err(Denial::Error)? else {
+    pub(crate) fn check(&self, (directory, path): (i32, &[u8]), access: Access) -> Result<Option<PathBuf>, Denial> {
+        let Some(mut entry) = self.entry(Caller::Test, (directory, path), access).map_err(Denial::Error)? else {
             return Ok(None);
         };
-        let is_change = match (entry.kind, access.effect) {
-            (None, _) => access.creates,
-            (Some(_), Effect::Lists) if self.has_new_stand_in(|path| path.parent() == Some(&entry.path)) => {
-                return Err(Denial::NeedsRealFiles);
+        if access.effect == Effect::Lists && matches!(self.places.view.nodes.get(&entry.path), Some(Node::Sparse(_))) {
+            return Err(Denial::NeedsCopy(Wanted { path: entry.path, extent: Extent::Listing }));
+        }
+        if let Some(extent) = access.extent(&entry)
+            && !self.allows_real_change(&entry, access.effect)
+        {
+            self.check_view(&entry, access.effect, extent)?;
+            // The test may have inherited the descriptor, which then refers to the real file.
+            if path.is_empty() && fs::read_link(format!("/proc/self/fd/{directory}")).is_ok_and(|it| it != entry.real) {
+                return Err(self.refusal("it", &entry.path));
             }
-            (Some(_), Effect::None | Effect::Lists) => false,
-            (Some(kind), Effect::Appends | Effect::Overwrites) => !is_stream(kind),
-            (Some(_), Effect::Unlinks) => true,
+        }
+        if access.effect == Effect::Fills {
+            entry.real.pop();
+        }
+        Ok((entry.is_redirected && !path.is_empty()).then(|| with_ending_of(path, entry.real)))
+    }
+
+    /// Judges a system call of the `thread` of a real child. Such a call cannot be redirected.
+    pub(crate) fn check_child(&self, thread: u32, name: (i32, &[u8]), access: Access) -> Result<(), Denial> {
+        if access.effect == Effect::Executes {
+            let is_output = |entry: &Entry| self.places.view.source(&entry.path) != entry.path;
+            let entry = self.may_be_output(name.1).then(|| self.entry(Caller::Starter(thread), name, access));
+            let output = entry.and_then(Result::ok).flatten().filter(is_output);
+            return output.map_or(Ok(()), |it| Err(Denial::NeedsBuildPaths(it.path)));
+        }
+        let entry = self.entry(Caller::Child(thread), name, access).map_err(Denial::Error)?;
+        let Some((extent, entry)) = entry.and_then(|it| Some((access.extent(&it)?, it))) else { return Ok(()) };
+        let path = self.visible(entry.path.clone());
+        if path == entry.path && self.allows_real_change(&entry, access.effect) {
+            return Ok(());
+        }
+        self.check_permission(&entry, access.effect, extent)?;
+        Err(self.releasable(&path).map_or_else(|| self.refusal("a child process", &path), Denial::NeedsRelease))
+    }
+
+    /// Whether a system call of one of the test's own threads may be made. A call that has passed [`Self::check`] always may.
+    pub(crate) fn allows_system_call(&self, thread: u32, name: (i32, &[u8]), access: Access) -> bool {
+        let entry = self.entry(Caller::Child(thread), name, access).ok().flatten();
+        entry.is_none_or(|entry| access.extent(&entry).is_none() || self.allows_real_change(&entry, access.effect))
+    }
+
+    /// Returns whether a call with this `effect` may change the real file of an `entry`, and notes that the change is about to happen.
+    fn allows_real_change(&self, entry: &Entry, effect: Effect) -> bool {
+        let has_other_names = || entry.real.metadata().is_ok_and(|it| it.nlink() > 1);
+        let facts: &[Fact] = match self.places.of(&entry.path) {
+            Place::Temporary => &[],
+            // Another name of the file may be one of the user's.
+            Place::Disposable if effect == Effect::Writes && !self.is_all_disposable() && has_other_names() => {
+                return false;
+            }
+            Place::Disposable => &[Fact::SharesFiles, Fact::LeavesFiles],
+            Place::Shared(directory) if self.is_released(directory) && self.claim(directory, entry, effect) => {
+                &[Fact::SharesFiles]
+            }
+            Place::Target | Place::Shared(_) | Place::User => return false,
         };
-        match self.places.of(&entry.path) {
-            _ if !is_change => {}
-            Place::Private => {}
-            Place::Workspace => self.check_in_workspace(caller, &entry, access.effect)?,
-            _ if self.stand_in_above(&entry.path).is_some_and(|(_, it)| it.is_new) => {}
-            _ if entry.kind.is_none() && self.rehearses_creations() => drop(self.add_stand_in(&entry.path, true)),
-            // A stand-in may be on another file system, from which the test cannot move it onto this file.
-            Place::Disposable if self.has_new_stand_in(|_| true) => return Err(Denial::NeedsRealFiles),
-            Place::Disposable => self.has_lasting_change.store(true, Relaxed),
-            Place::Outside => self.check_outside(caller, &entry, access.effect)?,
-        }
-        let is_redirected = self.redirects() && !path.is_empty();
-        Ok(is_redirected.then(|| with_ending_of(path, self.real(&entry.path).into_owned())))
+        self.learn(facts, &entry.path);
+        true
     }
 
-    /// Whether a new file gets a stand-in. Not beside a child, which could not see it. Not after a change to a real file either: the
-    /// test may be renaming that file, which would then be deleted with the stand-ins.
-    fn rehearses_creations(&self) -> bool {
-        !self.places.may_create && !self.has_child.load(Relaxed) && !self.has_lasting_change.load(Relaxed)
+    /// Whether the user has turned all protection off.
+    pub(crate) fn is_all_disposable(&self) -> bool {
+        self.places.of("/".as_ref()).is_real()
     }
 
-    pub(super) fn stand_ins(&self) -> MutexGuard<'_, BTreeMap<PathBuf, StandIn>> {
-        self.stand_ins.lock().unwrap_or_else(PoisonError::into_inner)
+    fn is_released(&self, directory: &Path) -> bool {
+        self.places.released.iter().any(|released| released == directory)
     }
 
-    /// Whether the test has created a stand-in for a path that is `wanted`.
-    fn has_new_stand_in(&self, wanted: impl Fn(&Path) -> bool) -> bool {
-        self.is_rehearsal.load(Relaxed) && self.stand_ins().iter().any(|(path, it)| it.is_new && wanted(path))
+    /// Returns whether an `entry` below a released shared `directory` is the test's own, and records the entry if it is about to be
+    /// created. A file that another program has put into one of the test's directories is not the test's.
+    fn claim(&self, directory: &Path, entry: &Entry, effect: Effect) -> bool {
+        let (path, record) = (&entry.path, self.record_of(&entry.path));
+        let is_own = match path.parent() {
+            Some(parent) if entry.kind.is_none() => parent == directory || self.is_recorded(parent),
+            _ => self.is_recorded(path),
+        };
+        let record = if effect == Effect::Moves { record.with_extension(TREE_EXTENSION) } else { record };
+        is_own && (symlink(path, &record).is_ok() || record.is_symlink())
     }
 
-    /// The ancestor of `path` that has a stand-in, and that stand-in.
-    pub(super) fn stand_in_above<'a>(&self, path: &'a Path) -> Option<(&'a Path, StandIn)> {
-        let stand_ins = self.is_rehearsal.load(Relaxed).then(|| self.stand_ins())?;
-        path.ancestors().find_map(|ancestor| Some((ancestor, stand_ins.get(ancestor)?.clone())))
-    }
-
-    /// Returns the real path of the stand-in, which does not exist yet. It keeps the file name of `path`, which reports show.
-    fn add_stand_in(&self, path: &Path, is_new: bool) -> PathBuf {
-        let mut stand_ins = self.stand_ins();
-        let directory = self.places.stand_ins.join(stand_ins.len().to_string());
-        // Without the directory, the test's call fails.
-        _ = fs::create_dir_all(&directory);
-        let real = directory.join(path.file_name().unwrap_or_default());
-        stand_ins.insert(path.to_owned(), StandIn { real: real.clone(), is_new });
-        self.is_rehearsal.store(true, Relaxed);
-        real
-    }
-
-    /// What the execution has done with files so far.
-    pub(crate) fn facts(&self) -> impl Iterator<Item = (Fact, String)> + use<> {
-        let (is_rehearsal, is_lasting) = (self.is_rehearsal.load(Relaxed), self.has_lasting_change.load(Relaxed));
-        let facts = [
-            (Fact::SharesFiles, is_rehearsal || is_lasting),
-            (Fact::LeavesFiles, is_lasting),
-            (Fact::RehearsesCreation, self.has_new_stand_in(|_| true)),
-        ];
-        let append = self.appended.get().map(|path| (Fact::RehearsesAppend, self.places.shown(path)));
-        facts.into_iter().filter(|(_, holds)| *holds).map(|(fact, _)| (fact, String::new())).chain(append)
-    }
-
-    fn check_in_workspace(&self, caller: Caller, entry: &Entry, effect: Effect) -> Result<(), Denial> {
-        let (path, is_unlinked) = (&entry.path, effect == Effect::Unlinks);
-        if caller != Caller::Test || is_unlinked && *path == self.places.workspace {
-            return Err(self.refusal(caller, path));
-        }
-        match &self.places.copy {
-            Some(copy) if !(copy.lacks(path) || is_unlinked && copy.holes_in(path).next().is_some()) => {
-                // This sets only the time of the last status change, by which cargo-delay finds the files to reset. On some file
-                // systems a store to a memory map leaves no other sign.
-                _ = lchown(self.real(path), None, None);
-                Ok(())
-            }
-            _ => Err(Denial::NeedsCopy(path.clone())),
-        }
-    }
-
-    fn check_outside(&self, caller: Caller, entry: &Entry, effect: Effect) -> Result<(), Denial> {
-        let path = &entry.path;
-        let is_created = path.ancestors().any(|ancestor| self.record_of(ancestor).symlink_metadata().is_ok());
-        match (entry.kind, effect) {
-            _ if is_created => {}
-            // If the record cannot be written, a later change to this path is refused, which is safe.
-            (None, _) => _ = symlink(path, self.record_of(path)),
-            (_, Effect::Appends) if self.places.may_append => {}
-            // Only the test's own append can go to a stand-in, so that of a child is refused below.
-            (_, Effect::Appends) if caller == Caller::Test => {
-                return self.rehearse_append(path).map_err(|_| self.refusal(caller, path));
-            }
-            _ => return Err(self.refusal(caller, path)),
-        }
-        self.has_lasting_change.store(true, Relaxed);
-        Ok(())
+    fn is_recorded(&self, path: &Path) -> bool {
+        self.record_of(path).is_symlink()
+            || path.ancestors().any(|start| self.record_of(start).with_extension(TREE_EXTENSION).is_symlink())
     }
 
     fn record_of(&self, path: &Path) -> PathBuf {
         self.places.records.join(format!("{:016x}", mix_bytes(0, path.as_os_str().as_bytes())))
     }
 
-    fn rehearse_append(&self, path: &Path) -> io::Result<()> {
-        if self.stand_in_above(path).is_none() && path.metadata()?.len() <= REHEARSAL_BYTES_MAX {
-            fs::copy(path, self.add_stand_in(path, false))?;
+    /// Whether the entry of a shared `directory` that holds `path` is missing among the real files, or was created by a test.
+    fn is_new(&self, directory: &Path, path: &Path) -> bool {
+        let is_missing = |entry: &Path| entry.symlink_metadata().is_err_and(|it| it.kind() == ErrorKind::NotFound);
+        path.ancestors()
+            .find(|it| it.parent() == Some(directory))
+            .is_some_and(|it| is_missing(it) || self.is_recorded(it))
+    }
+
+    /// The directory whose release would make a change of `path` real.
+    fn releasable(&self, path: &Path) -> Option<PathBuf> {
+        match self.places.of(path) {
+            Place::Target => Some(self.places.target.clone()),
+            Place::Shared(directory) if !self.is_released(directory) && self.is_new(directory, path) => {
+                Some(directory.into())
+            }
+            Place::Temporary | Place::Disposable | Place::Shared(_) | Place::User => None,
         }
-        self.appended.get_or_init(|| path.to_owned());
+    }
+
+    /// Fails as the kernel would if the user may not change the real file of an `entry`, or its directory.
+    fn check_permission(&self, entry: &Entry, effect: Effect, extent: Extent) -> Result<(), Denial> {
+        let view = &self.places.view;
+        match entry.path.parent() {
+            Some(parent) if extent != Extent::File => {
+                permission::to_write(&view.private(parent).unwrap_or_else(|| view.source(parent).into_owned()))
+            }
+            _ if effect == Effect::Writes => permission::to_write(&entry.real),
+            _ => permission::to_change_metadata(&entry.real),
+        }
+        .map_err(Denial::Error)
+    }
+
+    /// Whether the view has all that a change of an `entry` needs.
+    fn is_ready(&self, entry: &Entry, extent: Extent) -> bool {
+        let (view, path) = (&self.places.view, &entry.path);
+        let has_private_parent = || path.parent().and_then(|parent| view.private(parent)).is_some();
+        entry.real.starts_with(&view.root)
+            && match extent {
+                Extent::File | Extent::Listing => true,
+                Extent::Name => has_private_parent() && !matches!(view.nodes.get(path), Some(Node::Sparse(_))),
+                Extent::Tree => has_private_parent() && view.below(path).all(|node| matches!(node, Node::Whole(_))),
+            }
+    }
+
+    /// Judges a change that has to go to the view.
+    fn check_view(&self, entry: &Entry, effect: Effect, extent: Extent) -> Result<(), Denial> {
+        let (path, is_ready) = (&entry.path, self.is_ready(entry, extent));
+        if !is_ready {
+            self.check_permission(entry, effect, extent)?;
+            // A copy could not do what a socket, a pipe or a disk does.
+            let is_special = entry.kind.is_some_and(|it| it.is_socket() || it.is_fifo() || it.is_block_device());
+            let holds_place = self.places.protected().chain([&self.places.scratch]).any(|it| it.starts_with(path));
+            let cannot_be_copied = if extent == Extent::File { is_special } else { holds_place };
+            if cannot_be_copied || self.places.of(path).is_real() {
+                return Err(self.refusal("it", path));
+            }
+        }
+        let change = (path.clone(), self.releasable(path));
+        let mut progress = self.progress();
+        if progress.has_started_child && (progress.starts > 0 || (self.has_children)()) {
+            return Err(self.hidden_from_child(change));
+        }
+        if !is_ready {
+            return Err(Denial::NeedsCopy(Wanted { path: path.clone(), extent }));
+        }
+        if progress.change.as_ref().is_none_or(|(_, releasable)| releasable.is_some() && change.1.is_none()) {
+            progress.change = Some(change);
+        }
+        drop(progress);
+        self.learn(&[Fact::SharesFiles, Fact::ChangesView], path);
+        if extent == Extent::File {
+            // This sets only the time of the last status change, by which cargo-delay finds the files to reset. On some file
+            // systems a store to a memory map leaves no other sign.
+            _ = lchown(&entry.real, None, None);
+        }
         Ok(())
     }
 
-    fn refusal(&self, caller: Caller, path: &Path) -> Denial {
-        let subject = if caller == Caller::Test { "it" } else { "a child process" };
+    fn refusal(&self, subject: &str, path: &Path) -> Denial {
         Denial::Unsafe(format!("{subject} would change {}, which is not among the {SETTING}", self.places.shown(path)))
     }
 
-    /// Fails if a child process would not see the files that the test sees.
-    pub(crate) fn check_start_of_child(&self) -> Result<(), Denial> {
-        self.has_child.store(true, Relaxed);
-        if self.has_new_stand_in(|_| true) {
-            return Err(Denial::NeedsRealFiles);
-        }
-        let Some(copy) = &self.places.copy else { return Ok(()) };
-        Err(Denial::Unsafe(format!(
-            "it changes {}, which is not among the {SETTING}, and its child process would not see the private copy",
-            self.places.shown(&copy.cause)
-        )))
+    /// The denial for a change of the view that a real child would miss.
+    fn hidden_from_child(&self, (path, releasable): (PathBuf, Option<PathBuf>)) -> Denial {
+        let why = || {
+            let path = self.places.shown(&path);
+            format!(
+                "it changes {path}, which is not among the {SETTING}, and its child process would not see the private view"
+            )
+        };
+        releasable.map_or_else(|| Denial::Unsafe(why()), Denial::NeedsRelease)
+    }
+
+    /// Fails if a real child would not see the files that the test sees. Otherwise the view cannot change until [`Self::end_start`].
+    pub(crate) fn begin_start(&self) -> Result<(), Denial> {
+        let mut progress = self.progress();
+        (progress.starts, progress.has_started_child) = (progress.starts + 1, true);
+        progress.change.clone().map_or(Ok(()), |change| Err(self.hidden_from_child(change)))
+    }
+
+    /// The call that starts a child has returned.
+    pub(crate) fn end_start(&self) {
+        self.progress().starts -= 1;
     }
 
     /// Whether a simulated power cut or disk error may discard data in the file at a canonical `real` path. Never true for a user's file.
     pub(crate) fn may_damage(&self, real: &Path) -> bool {
-        matches!(self.places.of(real), Place::Private | Place::Disposable)
-    }
-
-    /// Whether a `path` of the test leads to a real file of the user outside the workspace.
-    pub(crate) fn is_outside(&self, path: &Path) -> bool {
-        let entry = self.walk(Caller::Test, libc::AT_FDCWD, path.as_os_str().as_bytes(), true);
-        entry.ok().flatten().is_some_and(|entry| self.places.of(&self.real(&entry.path)) == Place::Outside)
+        match self.places.of(real) {
+            Place::Shared(_) => self.is_recorded(real),
+            place => place.is_real(),
+        }
     }
 
     /// Whether a `path` of the test leads to its temporary directory.
-    pub(crate) fn is_private(&self, path: &[u8]) -> bool {
+    pub(crate) fn is_temporary(&self, path: &[u8]) -> bool {
         let entry = self.walk(Caller::Test, libc::AT_FDCWD, path, true);
-        entry.ok().flatten().is_some_and(|entry| self.places.of(&entry.path) == Place::Private)
+        entry.ok().flatten().is_some_and(|entry| self.places.of(&entry.path) == Place::Temporary)
+    }
+
+    /// The canonical form of a `path` as the test sees it, or the error of `realpath`. `None` for something without a name.
+    pub(crate) fn canonical(&self, path: &[u8]) -> Option<Result<PathBuf, i32>> {
+        let entry = self.walk(Caller::Test, libc::AT_FDCWD, path, true).transpose()?;
+        Some(entry.and_then(|entry| match entry.kind {
+            None => Err(libc::ENOENT),
+            Some(kind) if path.ends_with(b"/") && !kind.is_dir() => Err(libc::ENOTDIR),
+            Some(_) => Ok(entry.path),
+        }))
+    }
+
+    /// The path that `current_exe` returns in the executable at a canonical `real` path.
+    pub(crate) fn own_path(&self, real: PathBuf) -> PathBuf {
+        let (path, outputs) = (self.visible(real), &self.places.view.outputs);
+        let cargos = outputs.iter().find_map(|(cargos, built)| moved(&path, built, cargos));
+        cargos.filter(|_| !self.places.shows_build_paths).unwrap_or(path)
     }
 }

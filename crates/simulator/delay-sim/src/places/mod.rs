@@ -1,35 +1,37 @@
 //! Protects the user's files by deciding where an execution may change files. cargo-delay writes those locations, the [`Places`] of a
 //! test, and the simulator enforces them. Start with the rules below, and then read `judge.rs`, which applies the rules to a call.
 //!
-//! | location | a call that would change a file there |
-//! |---|---|
-//! | the run's temporary directory, the target directory, the disposable paths | is made |
-//! | the workspace | is redirected to a private copy; ends the execution if the copy lacks that file so far |
-//! | anywhere else | may create a file or append to one; ends the execution if it would change an existing file in another way |
+//! | location | a change by the test or its simulated programs | a change by a real child |
+//! |---|---|---|
+//! | the run's temporary directory, devices, the disposable paths | is made | is made |
+//! | anywhere else | goes to the private [`View`] | ends the execution |
 //!
-//! A test's first creations and appends outside the workspace are a *rehearsal*: they go to private stand-ins, and cargo-delay then
-//! decides whether to run the schedule again with real ones. A test that is stopped later has thus left nothing half done, such as a
-//! lock file, or an appended line that it meant to take back. A test that removes all its new files again keeps the stand-ins for good.
+//! A real child cannot see the view, so none may run once the view has changed. If that would happen, and only the target directory or
+//! new entries of a shared temporary directory are concerned, cargo-delay *releases* that directory: the test begins anew, and those
+//! changes are then real. In all other cases the test is not explored.
 //!
-//! Invariant: every decision is made before the call, and nothing is ever undone. So a run can be killed at any moment.
+//! Invariant: every decision is made before the call, and no file of the user's has to be restored. So a run can be killed at any moment.
 
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
 pub(crate) mod judge;
+#[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
+mod permission;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
 pub(crate) mod signatures;
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests;
+pub mod view;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 mod walk;
 
 use std::{
-    collections::BTreeSet,
     fmt::Write as _,
     path::{Path, PathBuf},
 };
+use view::{Node, View};
 
 /// Names the file that holds the [`Places`]. Without this variable, the simulator lets every call through.
 pub const PLACES_ENV: &str = "CARGO_DELAY_SIM_PLACES";
@@ -37,93 +39,108 @@ pub const PLACES_ENV: &str = "CARGO_DELAY_SIM_PLACES";
 /// The setting that lets schedules change a path in place, as messages name it.
 pub const SETTING: &str = "`disposable-paths` in .config/delay.toml";
 
-/// The file in [`Places::records`] that a run outside the simulation creates before it first changes one of the user's files.
-pub const CHANGE_MARK: &str = "has-changed-files";
+/// A run outside the simulation writes its replies to the file of [`CONFINED_ENV`](crate::access::CONFINED_ENV) with this extension.
+pub const REPLIES_EXTENSION: &str = "replies";
+
+/// A record with this extension stands for all that is below its path too, because the test has moved a directory there.
+pub const TREE_EXTENSION: &str = "tree";
+
+/// The directories whose files belong to the kernel.
+pub(crate) const KERNEL_DIRECTORIES: [&str; 2] = ["/proc", "/sys"];
 
 /// Who a path belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum Place<'a> {
     /// The run's temporary directory, or a file of the kernel. No later execution sees the test's files there.
-    Private,
-    /// The target directory, or a path that the user has declared disposable. Changes stay.
+    Temporary,
+    /// A path that the user has declared disposable, or the target directory once it is released. Changes stay.
     Disposable,
-    Workspace,
-    Outside,
+    /// The target directory before it is released.
+    Target,
+    /// Below this one of the [`Places::shared`] directories.
+    Shared(&'a Path),
+    User,
+}
+
+impl Place<'_> {
+    /// Whether all changes in this place are made on the real files.
+    pub fn is_real(self) -> bool {
+        matches!(self, Self::Temporary | Self::Disposable)
+    }
 }
 
 /// The places of one test. All paths are canonical.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Places {
     pub workspace: PathBuf,
+    pub home: Option<PathBuf>,
     pub target: PathBuf,
-    /// The run's temporary directory, which contains the test's `TMPDIR`, the copy and the records.
+    /// The run's temporary directory, which contains the test's `TMPDIR`, the view and the records.
     pub scratch: PathBuf,
     /// The paths of the setting `disposable-paths`.
     pub disposable: Vec<PathBuf>,
-    /// A directory with a symbolic link to each path that the test has created outside the workspace during this run.
+    /// The temporary directories that all programs of the machine use, such as `/tmp`.
+    pub shared: Vec<PathBuf>,
+    /// The target directory and those of the `shared` directories that are released.
+    pub released: Vec<PathBuf>,
+    /// A directory with a symbolic link to each path that the present execution has really created below a `shared` directory.
     pub records: PathBuf,
-    /// The directory with the stand-ins of a rehearsal.
-    pub stand_ins: PathBuf,
-    /// True if appends go to the user's real files, and not to stand-ins.
-    pub may_append: bool,
-    /// True if new files outside the workspace are real, and not stand-ins.
-    pub may_create: bool,
-    pub copy: Option<PartialCopy>,
-}
-
-/// A private copy of the parts of the workspace that a test changes.
-#[derive(Clone, Default, PartialEq, Eq, Debug)]
-pub struct PartialCopy {
-    /// The directory that stands for the workspace.
-    pub root: PathBuf,
-    /// The first path that the test has changed, for messages.
-    pub cause: PathBuf,
-    /// The files and directories of the workspace that have only an empty placeholder in the copy. The test reads the real ones.
-    pub holes: BTreeSet<PathBuf>,
-}
-
-impl PartialCopy {
-    /// Whether `path` is a hole, or lies below one.
-    pub fn lacks(&self, path: &Path) -> bool {
-        path.ancestors().any(|ancestor| self.holes.contains(ancestor))
-    }
-
-    /// The holes at and below `path`.
-    pub fn holes_in<'a>(&'a self, path: &'a Path) -> impl Iterator<Item = &'a PathBuf> {
-        self.holes.range(path.to_owned()..).take_while(move |hole| hole.starts_with(path))
-    }
+    /// True if `current_exe` returns the path in our own build directory, which a real child can use, and not that of `cargo test`.
+    pub shows_build_paths: bool,
+    pub view: View,
 }
 
 impl Places {
     /// The place of a canonical `path`.
-    pub fn of(&self, path: &Path) -> Place {
-        let is_in_workspace = path.starts_with(&self.workspace);
-        // The target directory can also be the workspace itself, or lie above it.
-        let is_workspace_in_target = self.workspace.starts_with(&self.target);
-        if path.starts_with(&self.scratch) || path.starts_with("/proc") || path.starts_with("/sys") {
-            Place::Private
-        } else if path.starts_with(&self.target) && !is_workspace_in_target
-            || self.disposable.iter().any(|disposable| path.starts_with(disposable))
-        {
-            Place::Disposable
-        } else if is_in_workspace {
-            Place::Workspace
-        } else {
-            Place::Outside
+    pub fn of(&self, path: &Path) -> Place<'_> {
+        if path.starts_with(&self.scratch) || KERNEL_DIRECTORIES.iter().any(|it| path.starts_with(it)) {
+            return Place::Temporary;
         }
+        if self.disposable.iter().any(|disposable| path.starts_with(disposable)) {
+            return Place::Disposable;
+        }
+        // The innermost directory decides, so a workspace below `/tmp` stays protected, as do cargo's executables in a released target.
+        let place_below = |directory: &Path| match self.shared.iter().find(|shared| *shared == directory) {
+            _ if self.protected().any(|protected| protected == directory) => Some(Place::User),
+            _ if self.view.outputs.contains_key(directory) => Some(Place::User),
+            _ if directory == path => None,
+            Some(shared) => Some(Place::Shared(shared)),
+            None if directory != self.target || self.protected().any(|it| it.starts_with(directory)) => None,
+            None => Some(if self.released.contains(&self.target) { Place::Disposable } else { Place::Target }),
+        };
+        path.ancestors().find_map(place_below).unwrap_or(Place::User)
     }
 
-    /// The contents of the file that [`PLACES_ENV`] names. Each item is a letter, a path and a zero byte.
+    /// The directories that are never released, wherever they lie.
+    pub fn protected(&self) -> impl Iterator<Item = &PathBuf> {
+        [&self.workspace].into_iter().chain(&self.home)
+    }
+
+    /// The `shared` directories that are released.
+    pub fn released_shared(&self) -> impl Iterator<Item = &PathBuf> {
+        self.released.iter().filter(|directory| self.shared.contains(directory))
+    }
+
+    /// The contents of the file that [`PLACES_ENV`] names. Each item is a letter, a path and a zero byte. An entry of a map has
+    /// two items: its key with the letter `k`, and then its value.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let Self { workspace, target, scratch, disposable, records, stand_ins, may_append, may_create, copy } = self;
+        let Self { workspace, home, target, scratch, disposable, shared, released, records, shows_build_paths, view } =
+            self;
+        let (View { root, nodes, outputs }, empty) = (view, Path::new(""));
         let mut items: Vec<(u8, &Path)> =
-            vec![(b'w', workspace), (b't', target), (b's', scratch), (b'r', records), (b'i', stand_ins)];
-        items.extend(disposable.iter().map(|path| (b'd', &**path)));
-        items.extend(may_append.then_some((b'a', Path::new(""))));
-        items.extend(may_create.then_some((b'n', Path::new(""))));
-        if let Some(PartialCopy { root, cause, holes }) = copy {
-            items.extend([(b'c', &**root), (b'f', cause)]);
-            items.extend(holes.iter().map(|path| (b'h', &**path)));
+            vec![(b'w', workspace), (b't', target), (b's', scratch), (b'r', records), (b'v', root)];
+        for (letter, paths) in [(b'h', home.as_slice()), (b'd', disposable), (b'm', shared), (b'e', released)] {
+            items.extend(paths.iter().map(|path| (letter, &**path)));
+        }
+        items.extend(shows_build_paths.then_some((b'b', empty)));
+        items.extend(outputs.iter().flat_map(|(path, built)| [(b'k', &**path), (b'o', built)]));
+        for (path, node) in nodes {
+            let value = match node {
+                Node::Hole => (b'H', empty),
+                Node::Sparse(private) => (b'S', &**private),
+                Node::Whole(private) => (b'W', &**private),
+            };
+            items.extend([(b'k', &**path), value]);
         }
         let item = |(letter, path): (u8, &Path)| [&[letter], path.as_os_str().as_encoded_bytes(), b"\0"].concat();
         // The last byte shows that the file is complete.
@@ -132,21 +149,25 @@ impl Places {
 
     /// Reads what [`Self::to_bytes`] has written. Returns `None` if the file was cut off.
     pub fn parse(bytes: &[u8]) -> Option<Self> {
-        let mut places = Self::default();
+        let (mut places, mut key) = (Self::default(), None);
         for item in bytes.strip_suffix(b"\0.")?.split(|byte| *byte == 0) {
             let (letter, path) = item.split_first().map(|(letter, path)| (*letter, path_of(path)))?;
             match letter {
                 b'w' => places.workspace = path,
+                b'h' => places.home = Some(path),
                 b't' => places.target = path,
                 b's' => places.scratch = path,
                 b'r' => places.records = path,
+                b'v' => places.view.root = path,
                 b'd' => places.disposable.push(path),
-                b'i' => places.stand_ins = path,
-                b'a' => places.may_append = true,
-                b'n' => places.may_create = true,
-                b'c' => places.copy = Some(PartialCopy { root: path, ..PartialCopy::default() }),
-                b'f' => places.copy.as_mut()?.cause = path,
-                b'h' => _ = places.copy.as_mut()?.holes.insert(path),
+                b'm' => places.shared.push(path),
+                b'e' => places.released.push(path),
+                b'b' => places.shows_build_paths = true,
+                b'k' => key = Some(path),
+                b'o' => _ = places.view.outputs.insert(key.take()?, path),
+                b'H' => _ = places.view.nodes.insert(key.take()?, Node::Hole),
+                b'S' => _ = places.view.nodes.insert(key.take()?, Node::Sparse(path)),
+                b'W' => _ = places.view.nodes.insert(key.take()?, Node::Whole(path)),
                 _ => return None,
             }
         }

@@ -18,6 +18,8 @@ pub(crate) enum Signature {
     Faccessat,
     Readlinkat,
     Opendir,
+    Fdopendir,
+    Execve,
     InotifyAddWatch,
     Open,
     Openat,
@@ -65,9 +67,10 @@ pub(crate) struct Operand {
 const READ: Access = Access { effect: Effect::None, creates: false, follows: true };
 const LIST: Access = Access { effect: Effect::Lists, ..READ };
 const CREATE: Access = Access { effect: Effect::None, creates: true, follows: false };
-const OVERWRITE: Access = Access { effect: Effect::Overwrites, creates: false, follows: true };
-const UNLINK: Access = Access { effect: Effect::Unlinks, creates: false, follows: false };
-const REPLACE: Access = Access { creates: true, ..UNLINK };
+const ALTER: Access = Access { effect: Effect::Alters, ..READ };
+const UNLINK: Access = Access { effect: Effect::Removes, creates: false, follows: false };
+const MOVE: Access = Access { effect: Effect::Moves, ..UNLINK };
+const REPLACE: Access = Access { creates: true, ..MOVE };
 
 /// An `open` with none of these flags changes nothing.
 pub(crate) const WRITING_FLAGS: i32 = libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC;
@@ -76,13 +79,11 @@ fn opening(flags: i32) -> Access {
     let has = |wanted| flags & wanted == wanted;
     let effect = match () {
         () if has(libc::O_CREAT | libc::O_EXCL) => return CREATE,
-        // A file that is made with `O_TMPFILE` has no name.
-        () if has(libc::O_PATH) || has(libc::O_TMPFILE) => Effect::None,
+        () if has(libc::O_PATH) => Effect::None,
+        () if has(libc::O_TMPFILE) => return Access { effect: Effect::Fills, ..CREATE },
         () if has(libc::O_DIRECTORY) => Effect::Lists,
-        () if has(libc::O_TRUNC) => Effect::Overwrites,
-        () if flags & libc::O_ACCMODE == libc::O_RDONLY => Effect::None,
-        () if has(libc::O_APPEND) => Effect::Appends,
-        () => Effect::Overwrites,
+        () if flags & (libc::O_ACCMODE | libc::O_TRUNC) == libc::O_RDONLY => Effect::None,
+        () => Effect::Writes,
     };
     Access { effect, creates: has(libc::O_CREAT), follows: !has(libc::O_NOFOLLOW) }
 }
@@ -111,12 +112,12 @@ impl Signature {
         let no_follow = |access| Access { follows: false, ..access };
         let by_flags = |index, access| Access { follows: int(index) & libc::AT_SYMLINK_NOFOLLOW == 0, ..access };
         let only = match self {
-            Self::Link => return [path(0, no_follow(OVERWRITE)), path(1, CREATE)],
+            Self::Link => return [path(0, no_follow(ALTER)), path(1, CREATE)],
             Self::Linkat => {
-                return [at(0, Access { follows: int(4) & libc::AT_SYMLINK_FOLLOW != 0, ..OVERWRITE }), at(2, CREATE)];
+                return [at(0, Access { follows: int(4) & libc::AT_SYMLINK_FOLLOW != 0, ..ALTER }), at(2, CREATE)];
             }
-            Self::Rename => return [path(0, UNLINK), path(1, REPLACE)],
-            Self::Renameat => return [at(0, UNLINK), at(2, REPLACE)],
+            Self::Rename => return [path(0, MOVE), path(1, REPLACE)],
+            Self::Renameat => return [at(0, MOVE), at(2, REPLACE)],
             Self::Stat => path(0, READ),
             Self::Lstat => path(0, no_follow(READ)),
             Self::Fstatat => at(0, by_flags(3, READ)),
@@ -124,23 +125,25 @@ impl Signature {
             Self::Faccessat => at(0, READ),
             Self::Readlinkat => at(0, no_follow(READ)),
             Self::Opendir => path(0, LIST),
+            Self::Fdopendir => Some(Operand { directory: int(0), name: Name::Descriptor, access: LIST }),
+            Self::Execve => path(0, Access { effect: Effect::Executes, ..READ }),
             Self::InotifyAddWatch => path(1, LIST),
             Self::Open => path(0, opening(int(1))),
             Self::Openat => at(0, opening(int(2))),
-            Self::Creat => path(0, Access { creates: true, ..OVERWRITE }),
+            Self::Creat => path(0, opening(libc::O_WRONLY | libc::O_CREAT)),
             Self::Mkdir => path(0, CREATE),
             Self::Mkdirat => at(0, CREATE),
             Self::Symlink => path(1, CREATE),
             Self::Symlinkat => at(1, CREATE),
             Self::Unlink => path(0, UNLINK),
             Self::Unlinkat => at(0, UNLINK),
-            Self::Chmod => path(0, OVERWRITE),
-            Self::Lchown => path(0, no_follow(OVERWRITE)),
-            Self::Fchmod => Some(Operand { directory: int(0), name: Name::Descriptor, access: OVERWRITE }),
-            Self::Futimesat => at(0, OVERWRITE),
-            Self::Utimensat => at(0, by_flags(3, OVERWRITE)),
-            Self::Fchownat => at(0, by_flags(4, OVERWRITE)),
-            Self::Setxattrat => at(0, by_flags(2, OVERWRITE)),
+            Self::Chmod => path(0, ALTER),
+            Self::Lchown => path(0, no_follow(ALTER)),
+            Self::Fchmod => Some(Operand { directory: int(0), name: Name::Descriptor, access: ALTER }),
+            Self::Futimesat => at(0, ALTER),
+            Self::Utimensat => at(0, by_flags(3, ALTER)),
+            Self::Fchownat => at(0, by_flags(4, ALTER)),
+            Self::Setxattrat => at(0, by_flags(2, ALTER)),
             Self::Bind => socket(CREATE),
             Self::Connect => socket(READ),
         };
@@ -161,8 +164,9 @@ const SYS_FCHMODAT2: c_long = 452;
 const SYS_SETXATTRAT: c_long = 463;
 const SYS_REMOVEXATTRAT: c_long = 466;
 
-/// The system calls that may change a file.
-const CHANGING: &[(&[c_long], Signature)] = &[
+/// The system calls that may change a file, or start an outdated executable.
+const WATCHED: &[(&[c_long], Signature)] = &[
+    (&[libc::SYS_execve], Signature::Execve),
     (&[libc::SYS_openat], Signature::Openat),
     (&[libc::SYS_mkdirat, libc::SYS_mknodat], Signature::Mkdirat),
     (&[libc::SYS_symlinkat], Signature::Symlinkat),
@@ -208,12 +212,12 @@ const READING: &[(&[c_long], Signature)] = &[
     (&[libc::SYS_readlinkat], Signature::Readlinkat),
 ];
 
-/// The number and the signature of each system call that may change a file.
-pub(crate) fn changing_system_calls() -> impl Iterator<Item = (c_long, Signature)> {
-    CHANGING.iter().flat_map(|(numbers, signature)| numbers.iter().map(|number| (*number, *signature)))
+/// The number and the signature of each system call that the supervisor of child processes judges.
+pub(crate) fn watched_system_calls() -> impl Iterator<Item = (c_long, Signature)> {
+    WATCHED.iter().flat_map(|(numbers, signature)| numbers.iter().map(|number| (*number, *signature)))
 }
 
 /// The signature of the system call with this `number`, if the call uses a file.
 pub(crate) fn of_system_call(number: c_long) -> Option<Signature> {
-    CHANGING.iter().chain(READING).find(|(numbers, _)| numbers.contains(&number)).map(|(_, signature)| *signature)
+    WATCHED.iter().chain(READING).find(|(numbers, _)| numbers.contains(&number)).map(|(_, signature)| *signature)
 }

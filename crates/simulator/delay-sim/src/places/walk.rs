@@ -1,8 +1,8 @@
-//! Resolves a path as the kernel does, but in the files that the test sees: the real ones, with the copy in place of the workspace.
+//! Resolves a path as the kernel does, but in the view.
 //!
-//! Symbolic links and `..` are resolved here and not by the kernel, so neither can lead from the copy into the real workspace.
+//! Symbolic links and `..` are resolved here and not by the kernel, so neither can lead from the view to a file of the user's.
 
-use super::{Place, Places, judge::Judge, moved, path_of};
+use super::{judge::Judge, moved, path_of};
 use std::{
     borrow::Cow,
     fs::{self, FileType},
@@ -18,15 +18,17 @@ const LINKS_MAX: u32 = 40;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Caller {
     Test,
-    /// A thread of a child process, by its id.
+    /// A thread whose system calls reach the real files, by its id.
     Child(u32),
+    /// Such a thread, for the question of which executable it would start if it could see the view.
+    Starter(u32),
 }
 
 impl Caller {
     fn proc_directory(self) -> PathBuf {
         match self {
             Self::Test => "/proc/self".into(),
-            Self::Child(thread) => format!("/proc/{thread}").into(),
+            Self::Child(thread) | Self::Starter(thread) => format!("/proc/{thread}").into(),
         }
     }
 }
@@ -36,8 +38,12 @@ impl Caller {
 pub(super) struct Entry {
     /// The canonical path, as the test sees it.
     pub(super) path: PathBuf,
+    /// The canonical path of the file that stands for it.
+    pub(super) real: PathBuf,
     /// `None` if the directory has no such entry.
     pub(super) kind: Option<FileType>,
+    /// True if the way to the entry has passed through the view, so that the kernel might resolve the path differently.
+    pub(super) is_redirected: bool,
 }
 
 fn number(error: &io::Error) -> i32 {
@@ -58,23 +64,23 @@ fn reversed_components(path: &[u8]) -> impl Iterator<Item = PathBuf> {
 }
 
 impl Judge {
-    /// The path by which the test knows a real file. The two differ for a file in the copy, and for a stand-in.
+    /// The path by which the test knows a `real` file.
     pub(crate) fn visible(&self, real: PathBuf) -> PathBuf {
-        let Places { copy, workspace, stand_ins, .. } = &self.places;
-        if real.starts_with(stand_ins) {
-            let visible = self.stand_ins().iter().find_map(|(path, stand_in)| moved(&real, &stand_in.real, path));
-            return visible.unwrap_or(real);
-        }
-        copy.as_ref().and_then(|copy| moved(&real, &copy.root, workspace)).unwrap_or(real)
+        let mut starts = real.ancestors().take_while(|start| start.starts_with(&self.places.view.root));
+        starts.find_map(|start| moved(&real, start, self.visible_paths.get(start)?)).unwrap_or(real)
     }
 
-    /// The real file that the test sees at a canonical `path`.
-    pub(super) fn real<'a>(&self, path: &'a Path) -> Cow<'a, Path> {
-        let Places { copy, workspace, .. } = &self.places;
-        let copy = copy.as_ref().filter(|copy| self.places.of(path) == Place::Workspace && !copy.lacks(path));
-        let copied = copy.and_then(|copy| moved(path, workspace, &copy.root));
-        let rehearsed = || self.stand_in_above(path).and_then(|(start, stand_in)| moved(path, start, &stand_in.real));
-        copied.or_else(rehearsed).map_or(Cow::Borrowed(path), Cow::Owned)
+    /// The real file that the `caller` sees at a canonical `path`.
+    fn real<'a>(&self, caller: Caller, path: &'a Path) -> Cow<'a, Path> {
+        let view = &self.places.view;
+        match caller {
+            Caller::Child(_) => Cow::Borrowed(path),
+            _ if path.starts_with(&self.places.scratch) => Cow::Borrowed(path),
+            _ if let Some(private) = view.private(path).filter(|_| !self.places.of(path).is_real()) => {
+                Cow::Owned(private)
+            }
+            _ => view.source(path),
+        }
     }
 
     /// Resolves a `path` from a `directory` descriptor of the `caller`. An empty path stands for that descriptor itself.
@@ -88,16 +94,22 @@ impl Judge {
         path: &[u8],
         follows: bool,
     ) -> Result<Option<Entry>, i32> {
+        let mut is_redirected = false;
+        let mut seen = |real: PathBuf| {
+            let is_in_view = !matches!(caller, Caller::Child(_)) && real.starts_with(&self.places.view.root);
+            is_redirected |= is_in_view;
+            if is_in_view { self.visible(real) } else { real }
+        };
         let mut current = if path.starts_with(b"/") {
             PathBuf::from("/")
         } else {
             let link = if directory == libc::AT_FDCWD { "cwd".to_owned() } else { format!("fd/{directory}") };
             let start = read_proc_link(&caller.proc_directory().join(link)).map_err(|_| libc::EBADF)?;
             let Some(start) = start else { return Ok(None) };
-            self.visible(start)
+            seen(start)
         };
         let mut pending: Vec<PathBuf> = reversed_components(path).collect();
-        let mut links = 0;
+        let (mut links, mut is_mapped) = (0, false);
         while let Some(name) = pending.pop() {
             match name.as_os_str().as_bytes() {
                 b"." => continue,
@@ -111,13 +123,14 @@ impl Judge {
                 }
                 _ => {}
             }
-            let (next, is_last) = (self.visible(current.join(name)), pending.is_empty());
+            let (next, is_last) = (seen(current.join(name)), pending.is_empty());
             // These are known to be directories, which saves most paths a few system calls.
             if !is_last && (self.places.scratch.starts_with(&next) || self.places.workspace.starts_with(&next)) {
                 current = next;
                 continue;
             }
-            let real = self.real(&next);
+            let real = self.real(caller, &next);
+            is_mapped |= matches!(real, Cow::Owned(_));
             let kind = match real.symlink_metadata() {
                 Ok(metadata) => Some(metadata.file_type()),
                 Err(error) if is_last && error.kind() == io::ErrorKind::NotFound => None,
@@ -133,14 +146,16 @@ impl Judge {
                 pending.extend(reversed_components(target.as_os_str().as_bytes()));
                 current = if target.is_absolute() { "/".into() } else { current };
             } else if is_last {
-                return Ok(Some(Entry { path: next, kind }));
+                let (real, is_redirected) = (real.into_owned(), is_redirected || is_mapped);
+                return Ok(Some(Entry { path: next, real, kind, is_redirected }));
             } else if kind.is_some_and(|kind| kind.is_dir()) {
                 current = next;
             } else {
                 return Err(libc::ENOTDIR);
             }
         }
-        let kind = self.real(&current).symlink_metadata().map_err(|error| number(&error))?.file_type();
-        Ok(Some(Entry { path: current, kind: Some(kind) }))
+        let real = self.real(caller, &current).into_owned();
+        let kind = Some(real.symlink_metadata().map_err(|error| number(&error))?.file_type());
+        Ok(Some(Entry { is_redirected: is_redirected || is_mapped || real != current, path: current, real, kind }))
     }
 }

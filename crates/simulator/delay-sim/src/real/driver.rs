@@ -22,6 +22,11 @@ pub(crate) fn connect() -> io::Result<&'static File> {
     Ok(REPLIES.get_or_init(|| replies))
 }
 
+/// Sends the answers of a run outside the simulation to a `file`.
+pub(crate) fn connect_to(file: File) {
+    REPLIES.get_or_init(|| file);
+}
+
 /// Whether cargo-delay waits for an answer, which it does not under a debugger.
 pub(crate) fn has_driver() -> bool {
     REPLIES.get().is_some()

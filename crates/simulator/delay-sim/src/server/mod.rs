@@ -18,7 +18,7 @@ use crate::{
     history::labels::Functions,
     loader::{Loader, map_for_good},
     machine::{frames, gates, heap, processors, snapshot},
-    places::{PLACES_ENV, Places},
+    places::{PLACES_ENV, Places, REPLIES_EXTENSION},
     real::{assembly, driver, guard},
     scheduler::{Scheduler, programs::TEST},
     turns::{Sim, programs},
@@ -148,10 +148,14 @@ fn access() -> Access {
 unsafe fn serve(map: &OsStr, padding: &[u8]) -> io::Result<()> {
     let refusal_file = env::var_os(CONFINED_ENV);
     if let Some(file) = env::var_os(PLACES_ENV) {
-        guard::install(Places::parse(&fs::read(file)?).ok_or(io::ErrorKind::InvalidData)?, refusal_file.is_some());
+        guard::install(Places::parse(&fs::read(file)?).ok_or(io::ErrorKind::InvalidData)?, refusal_file.is_none())?;
     }
     if let Some(refusal_file) = refusal_file {
+        driver::connect_to(
+            File::options().append(true).open(Path::new(&refusal_file).with_extension(REPLIES_EXTENSION))?,
+        );
         confined::begin(access(), refusal_file.into());
+        guard::begin();
         return Ok(());
     }
     // A fast build has no map.
@@ -161,7 +165,7 @@ unsafe fn serve(map: &OsStr, padding: &[u8]) -> io::Result<()> {
     libc::mallopt(libc::M_ARENA_MAX, 1);
     signals::catch();
     if let Ok(request) = env::var(REQUEST_ENV) {
-        guard::enter_copy()?;
+        guard::begin();
         return parse(&request)
             .map(|(schedule, limits)| Sim::start(Scheduler::new(schedule, limits, functions), access()));
     }
@@ -233,7 +237,7 @@ unsafe fn begin(mut scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
         scheduler.facts.learn(Fact::RunsAssembly, assembly::place(None).unwrap_or_default());
     }
     drop(output);
-    guard::enter_copy()?;
+    guard::begin();
     if !gates::are_coroutines() {
         processors::bind_to_one();
     }

@@ -25,7 +25,7 @@ use crate::{
         snapshot::{self, KernelState, Snapshot},
     },
     procfs,
-    real::outside::children,
+    real::{guard, outside::children},
     wire::Reply,
 };
 use libc::c_void;
@@ -81,7 +81,10 @@ unsafe extern "C" fn control(argument: *const c_void) -> ! {
     loop {
         snapshot.restore();
         context::switch(&CONTROL, &MAIN);
-        if !kernel.restore() || !server.board.finish() || { server.replies }.write_all(passed.as_bytes()).is_err() {
+        if !guard::exempt(|| kernel.restore()) || !server.board.finish() || { server.replies }
+            .write_all(passed.as_bytes())
+            .is_err()
+        {
             libc::_exit(0);
         }
     }

@@ -38,7 +38,6 @@ use crate::{
         driver,
         epochs::Epochs,
         files::Files,
-        guard,
         output::Output,
         outside::{Outside, children},
         programs::Programs,
@@ -227,7 +226,6 @@ impl Sim {
         self.outside.send_last_requests(self.scheduler, self.devices);
         self.outside.clean_up(self.scheduler, self.devices);
         self.memory.report_count(self.scheduler);
-        guard::report(self.scheduler);
         driver::reply(self.scheduler, self.devices);
     }
 

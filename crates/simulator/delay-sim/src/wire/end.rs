@@ -28,10 +28,13 @@ named! {
         PortIsTaken = "port-is-taken",
         /// A named server takes no connection. The text is the address and the error.
         ServerIsDown = "server-is-down",
-        /// A call, such as the start of a child, needs real files and not the stand-ins of a rehearsal.
-        WantsRealFiles = "wants-real-files",
-        /// A call would change a path of the workspace that has no private copy. The text is that path, from
+        /// A real child needs a directory to be [released](crate::places). The text is that directory, from
         /// [`encode_path`](crate::places::encode_path).
+        WantsRelease = "wants-release",
+        /// A real child would start an executable at a path where only the view has the present build. The text is that path, encoded
+        /// in the same way.
+        WantsBuildPaths = "wants-build-paths",
+        /// A call would change something that the view lacks. The text is the [`Wanted`](crate::places::view::Wanted).
         WantsCopy = "wants-copy",
         /// The program keeps more than [`THREADS_MAX`] threads. The text is the [`Site`](super::Site) that starts one more.
         TooManyThreads = "too-many-threads",

@@ -32,7 +32,7 @@ named! {
         ReadsMetrics = "reads-metrics",
         /// The workspace's code has itself asked for the number of processors.
         CountsProcessors = "counts-processors",
-        /// The test's own code has called `current_exe`.
+        /// The test or one of its programs has called `current_exe`.
         ReadsOwnPath = "reads-own-path",
         /// Two tasks or threads were ready at once.
         HasOrders = "has-orders",
@@ -161,12 +161,10 @@ named! {
         Conditions = "conditions",
         /// The execution has changed a file that other executions can see, or has bound a Unix socket. So two cannot run at once.
         SharesFiles = "shares-files",
-        /// The execution has changed a file outside `TMPDIR` and the workspace, and later executions see that change.
+        /// The execution has changed a disposable path or the released target directory, and later executions see that change.
         LeavesFiles = "leaves-files",
-        /// The execution has created a stand-in for a new file outside the workspace. [`places`](crate::places) explains rehearsals.
-        RehearsesCreation = "rehearses-creation",
-        /// The execution has appended to a stand-in for one of the user's files. The text is the path of that file.
-        RehearsesAppend = "rehearses-append",
+        /// The execution has changed the private view of the files. The text is the first path that it has changed.
+        ChangesView = "changes-view",
         /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
         /// numbers of the files that the process has in use, separated by spaces.
         KeepsStart = "keeps-start",

@@ -4,7 +4,6 @@ use super::{Files, inodes::descriptor_path, opened_path, shown};
 use crate::{
     devices::{disk::Inode, fault_points::FaultPoints},
     machine::frames,
-    real::guard,
     scheduler::Scheduler,
     wire::{Fault, Kind},
 };
@@ -55,9 +54,7 @@ impl Operation {
     ) -> Option<usize> {
         // The calls of libtest are not the test's. A drop that fails to remove files would leave them to the next execution.
         let is_exempt = scheduler.current == 0 || self == Operation::Remove && frames::is_in_drop();
-        // An error could leave one of the user's files half written.
-        let endangers_user = || !matches!(self, Self::Open | Self::Read) && guard::is_outside(path);
-        if !scheduler.budgets.allows(Fault::IoError) || is_exempt || !is_on_disk(path) || endangers_user() {
+        if !scheduler.budgets.allows(Fault::IoError) || is_exempt || !is_on_disk(path) {
             return None;
         }
         fault_points.chooses_io_error(scheduler, frames::site(), self.describe().0, outcomes)

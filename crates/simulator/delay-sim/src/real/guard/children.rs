@@ -8,18 +8,19 @@
 //! The supervisor runs beside the simulation. It opens no descriptor and never calls `malloc`, so the program's descriptors and
 //! addresses do not depend on its timing.
 
-use super::{deny, exempt_thread, judge};
+use super::{deny, exempt, exempt_thread, judge, landlock};
 use crate::{
-    machine::errno::errno,
+    machine::errno::{errno, set_errno},
     places::{
         SETTING,
-        judge::{Caller, Denial, Judge},
+        judge::{Denial, Judge},
         signatures::{self, Arguments, Name, Signature, WRITING_FLAGS, socket_path},
     },
+    real::outside::children::adopt_orphans,
 };
 use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W, c_long, c_void, sock_filter};
 use std::{
-    io, mem, ptr,
+    env, io, mem, ptr,
     sync::{
         Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicU64, Ordering::SeqCst},
@@ -80,18 +81,41 @@ fn supervisors() -> MutexGuard<'static, Vec<&'static Supervisor>> {
     SUPERVISORS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// The view cannot change while this value lives.
+pub(crate) struct Start(());
+
+impl Drop for Start {
+    fn drop(&mut self) {
+        // In the child of a `fork`, another thread may have held the judge's lock.
+        judge().filter(|_| !super::IS_EXEMPT.get()).inspect(|judge| judge.end_start());
+    }
+}
+
 /// Prepares for the start of a child. If that would not be safe, [`super::refusal`] says so afterwards.
-pub(crate) fn prepare() {
-    let Some(judge) = judge() else { return };
+pub(crate) fn prepare() -> Start {
+    // The judge has to know of every descendant that still runs.
+    adopt_orphans();
+    let Some(judge) = judge() else { return Start(()) };
     let unwatched = |error| {
         Denial::Unsafe(format!(
             "its child process could change your files, since this system cannot watch it ({error}); \
              to allow that, add \"/\" to the {SETTING}"
         ))
     };
-    let is_all_disposable = judge.may_damage("/".as_ref());
-    let watch = |()| if is_all_disposable { Ok(()) } else { watch_this_thread().map_err(unwatched) };
-    _ = judge.check_start_of_child().and_then(watch).map_err(deny);
+    let watch = |()| if judge.is_all_disposable() { Ok(()) } else { watch_this_thread().map_err(unwatched) };
+    let before = errno();
+    _ = exempt(|| judge.begin_start().and_then(watch).and_then(|()| leave_view(judge)).map_err(deny));
+    set_errno(before);
+    Start(())
+}
+
+/// Moves a working directory that lies in the view to the real directory, where a child finds all files.
+fn leave_view(judge: &Judge) -> Result<(), Denial> {
+    let Some(private) = env::current_dir().ok().filter(|it| it.starts_with(&judge.places.view.root)) else {
+        return Ok(());
+    };
+    env::set_current_dir(judge.places.view.source(&judge.visible(private)))
+        .map_err(|error| Denial::Unsafe(format!("its child process cannot enter the working directory: {error}")))
 }
 
 /// A number that changes whenever a call is judged. `None` while a child waits for its supervisor, which looks like a sleep.
@@ -103,7 +127,7 @@ pub(crate) fn progress() -> Option<u64> {
     supervisors().iter().map(progress).sum()
 }
 
-fn watch_this_thread() -> io::Result<()> {
+pub(super) fn watch_this_thread() -> io::Result<()> {
     // SAFETY: the call has no preconditions.
     let (mut supervisors, watched_thread) = (supervisors(), unsafe { libc::syscall(libc::SYS_gettid) } as i32);
     if supervisors.iter().any(|it| it.watched_thread == watched_thread) {
@@ -141,7 +165,7 @@ fn filter() -> Vec<sock_filter> {
         load(mem::offset_of!(Notification, number)),
     ];
     program.extend(HIDDEN.iter().flat_map(|number| [unless_equal_skip(*number as u32, 1), fail]));
-    for (number, signature) in signatures::changing_system_calls() {
+    for (number, signature) in signatures::watched_system_calls() {
         let flags = match signature {
             Signature::Open => 1,
             Signature::Openat => 2,
@@ -229,13 +253,18 @@ impl Supervisor {
 
 impl Notification {
     fn check(&self, judge: &Judge) -> Result<(), Denial> {
-        // SAFETY: signal 0 only asks whether the thread belongs to this process. The guard has judged such a call already.
-        if unsafe { libc::syscall(libc::SYS_tgkill, std::process::id(), self.thread, 0) } == 0 {
+        // SAFETY: signal 0 only asks whether the thread belongs to this process.
+        let is_own = unsafe { libc::syscall(libc::SYS_tgkill, std::process::id(), self.thread, 0) } == 0;
+        if is_own && !landlock::allows_too_much(&judge.places) {
             return Ok(());
         }
         let signature = signatures::of_system_call(self.number.into()).filter(|_| self.architecture == ARCHITECTURE);
         for operand in signature.ok_or_else(unreadable)?.operands(&self.arguments).into_iter().flatten() {
             let path = match operand.name {
+                // An execution changes no file, so one that cannot be checked may go on.
+                Name::Path(index) if !operand.access.may_change() => {
+                    self.read_string(self.arguments[index]).unwrap_or_default()
+                }
                 Name::Path(index) if self.arguments[index] != 0 => self.read_string(self.arguments[index])?,
                 Name::Socket(index) => {
                     let size = (self.arguments[index + 1] as u32 as usize).min(size_of::<libc::sockaddr_un>());
@@ -243,8 +272,13 @@ impl Notification {
                 }
                 Name::Path(_) | Name::Descriptor => Vec::new(),
             };
-            if !path.is_empty() || operand.directory != libc::AT_FDCWD {
-                judge.check(Caller::Child(self.thread), (operand.directory, &path), operand.access)?;
+            let name = (operand.directory, &*path);
+            match () {
+                () if path.is_empty() && operand.directory == libc::AT_FDCWD => {}
+                () if !is_own => judge.check_child(self.thread, name, operand.access)?,
+                () if judge.allows_system_call(self.thread, name, operand.access) => {}
+                // The call has passed no wrapper. It fails as it would under a narrower rule of Landlock.
+                () => return Err(Denial::Error(libc::EACCES)),
             }
         }
         Ok(())

@@ -1,28 +1,30 @@
-//! Keeps the calls of the test's process away from the user's files. `places/` has the rules, and `children.rs` applies them to
-//! child processes.
+//! Keeps the calls of the test's process away from the user's files. `places/` has the rules, `children.rs` applies them to
+//! child processes, and `landlock.rs` has the kernel refuse what the wrappers miss.
 //!
 //! The guard sits below the simulation, directly before libc's own functions (`calls/wrap.rs`). So it also redirects the calls of threads
 //! that are not simulated, and the simulator's own calls on the test's files. A refused call fails with `EROFS`. A simulated thread never
-//! sees that error, because its wrapper ends the execution first.
+//! sees that error, because its wrapper ends the execution first. A run outside the simulation ends at once.
 
 pub(crate) mod children;
+pub(crate) mod executables;
+mod landlock;
 
-use super::driver;
+use super::{driver, outside};
 use crate::{
-    machine::errno::{errno, set_errno},
+    machine::{
+        errno::{errno, set_errno},
+        snapshot,
+    },
     places::{
-        CHANGE_MARK, Places, SETTING, encode_path,
-        judge::{Caller, Denial, Judge},
+        Places, SETTING, encode_path,
+        judge::{Denial, Effect, Judge},
         signatures::{Arguments, Name, Operand, Signature, socket_path},
     },
-    scheduler::Scheduler,
     wire::{End, Reply},
 };
 use std::{
     cell::Cell,
-    env,
     ffi::CStr,
-    fs::File,
     io,
     os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
@@ -32,8 +34,7 @@ use std::{
 
 struct Guard {
     judge: Judge,
-    /// True in a run outside the simulation. The guard then lets every call through, and only leaves the [`CHANGE_MARK`].
-    only_observes: bool,
+    is_simulated: bool,
 }
 
 /// Set before `main`, unless the test was started without [`Places`].
@@ -47,14 +48,34 @@ thread_local! {
     static IS_EXEMPT: Cell<bool> = const { Cell::new(false) };
 }
 
-pub(crate) fn install(places: Places, only_observes: bool) {
-    let places =
-        if only_observes { Places { copy: None, may_append: true, may_create: true, ..places } } else { places };
-    GUARD.get_or_init(|| Guard { judge: Judge::new(places), only_observes });
+/// Guards this process from now on. `is_simulated` is false in a run outside the simulation.
+pub(crate) fn install(places: Places, is_simulated: bool) -> io::Result<()> {
+    let judge = Judge::new(places, outside::children::exist, driver::tell);
+    if !judge.is_all_disposable() {
+        landlock::confine(&judge.places)?;
+    }
+    GUARD.get_or_init(|| Guard { judge, is_simulated });
+    executables::remember_test();
+    Ok(())
+}
+
+/// The test is about to begin. Where Landlock allows too much, the supervisor of child processes also watches the test itself.
+pub(crate) fn begin() {
+    if judge().is_some_and(|judge| landlock::allows_too_much(&judge.places) && !judge.is_all_disposable()) {
+        // A seccomp filter cannot be removed.
+        snapshot::spend();
+        // This is only a backstop, so a system without such filters does without it.
+        _ = exempt(children::watch_this_thread);
+    }
 }
 
 fn judge() -> Option<&'static Judge> {
     GUARD.get().map(|guard| &guard.judge)
+}
+
+/// Whether the present call is the test's, in a run outside the simulation.
+pub(crate) fn is_outside_simulation() -> bool {
+    GUARD.get().is_some_and(|guard| !guard.is_simulated) && !IS_EXEMPT.get()
 }
 
 /// Does `work` without the guard. The paths of its calls are the real ones.
@@ -70,14 +91,14 @@ pub(crate) fn exempt_thread() {
     IS_EXEMPT.set(true);
 }
 
-/// Moves the working directory into the copy, if there is one. A call without a wrapper then also stays in the copy.
-pub(crate) fn enter_copy() -> io::Result<()> {
-    if redirects() { env::set_current_dir(".") } else { Ok(()) }
+/// Whether `path` may lead to another file than the kernel would find.
+pub(crate) fn may_redirect(path: &[u8]) -> bool {
+    judge().is_some_and(|judge| judge.may_redirect(path))
 }
 
-/// Whether some paths lead to other files than the kernel would find.
-pub(crate) fn redirects() -> bool {
-    judge().is_some_and(Judge::redirects)
+/// The canonical form of a `path` as the test sees it, or the error of `realpath`. `None` if libc has the same answer.
+pub(crate) fn canonical(path: &[u8]) -> Option<Result<PathBuf, i32>> {
+    exempt(|| judge().filter(|judge| !path.is_empty() && judge.may_redirect(path))?.canonical(path))
 }
 
 /// The path by which the test knows a `real` file.
@@ -88,25 +109,15 @@ pub(crate) fn visible(real: PathBuf) -> PathBuf {
     }
 }
 
-/// Whether `path` leads to a file of the user outside the workspace.
-pub(crate) fn is_outside(path: &Path) -> bool {
-    judge().is_some_and(|judge| exempt(|| judge.is_outside(path)))
-}
-
 /// Whether the test may change `path` without the guard.
-pub(crate) fn is_private(path: &CStr) -> bool {
-    judge().is_none_or(|judge| exempt(|| judge.is_private(path.to_bytes())))
+pub(crate) fn is_temporary(path: &CStr) -> bool {
+    judge().is_none_or(|judge| exempt(|| judge.is_temporary(path.to_bytes())))
 }
 
 /// Fails unless the simulator may change the file at a canonical `real` path.
 pub(crate) fn check_damage(real: &Path) -> io::Result<()> {
-    let Some(judge) = judge().filter(|judge| !judge.may_damage(real)) else { return Ok(()) };
+    let Some(judge) = judge().filter(|judge| !exempt(|| judge.may_damage(real))) else { return Ok(()) };
     Err(io::Error::other(format!("{} is neither in TMPDIR nor among the {SETTING}", judge.places.shown(real))))
-}
-
-/// Adds what the execution has done with files to its facts.
-pub(crate) fn report(scheduler: &mut Scheduler) {
-    judge().into_iter().flat_map(Judge::facts).for_each(|(fact, text)| scheduler.facts.learn(fact, &text));
 }
 
 /// The fact with which the execution has to end, if a call has been refused.
@@ -119,14 +130,28 @@ pub(crate) fn refusal() -> Option<&'static (End, String)> {
 fn deny(denial: Denial) -> i32 {
     let (end, text) = match denial {
         Denial::Error(errno) => return errno,
-        Denial::NeedsCopy(path) => (End::WantsCopy, encode_path(&path)),
-        Denial::NeedsRealFiles => (End::WantsRealFiles, String::new()),
+        Denial::NeedsCopy(wanted) => (End::WantsCopy, wanted.to_string()),
+        Denial::NeedsRelease(directory) => (End::WantsRelease, encode_path(&directory)),
+        Denial::NeedsBuildPaths(path) => (End::WantsBuildPaths, encode_path(&path)),
         Denial::Unsafe(why) => (End::EndangersFiles, why),
     };
     // The process may die before it answers.
     driver::send(&Reply::End(end, text.clone()));
+    if GUARD.get().is_some_and(|guard| !guard.is_simulated) {
+        // SAFETY: the call has no preconditions.
+        unsafe { libc::_exit(1) }
+    }
     REFUSAL.get_or_init(|| (end, text));
     libc::EROFS
+}
+
+/// Returns whether this process may execute another program. Only the child of a `fork` may, because the supervisor watches that child.
+pub(crate) fn allows_exec() -> bool {
+    let is_allowed = IS_EXEMPT.get() || judge().is_none_or(Judge::is_all_disposable);
+    if !is_allowed {
+        set_errno(deny(Denial::Unsafe("it calls `exec`, after which nothing would protect your files".to_owned())));
+    }
+    is_allowed
 }
 
 /// The memory to which the arguments of a redirected call point.
@@ -142,20 +167,11 @@ pub(crate) unsafe fn check(signature: Signature, arguments: &mut Arguments) -> O
     let mut redirected = Redirected::default();
     let Some(guard) = GUARD.get() else { return Some(redirected) };
     for (operand, memory) in signature.operands(arguments).into_iter().flatten().zip(&mut redirected) {
-        if (operand.access.may_change() || guard.judge.redirects()) && !IS_EXEMPT.get() {
-            let before = errno();
-            let result = exempt(|| guard.check(operand, arguments, memory));
-            set_errno(result.err().unwrap_or(before));
-            result.ok()?;
+        if !IS_EXEMPT.get() {
+            guard.check(operand, arguments, memory).map_err(set_errno).ok()?;
         }
     }
     Some(redirected)
-}
-
-/// Judges a change through the open file `fd` that its `open` has not covered. Returns whether the change may be made.
-pub(crate) fn allows_overwriting(fd: i32) -> bool {
-    // SAFETY: the signature has no pointer.
-    unsafe { check(Signature::Fchmod, &mut [fd as usize, 0, 0, 0, 0, 0]).is_some() }
 }
 
 impl Guard {
@@ -174,18 +190,17 @@ impl Guard {
             }
             Name::Descriptor => &[],
         };
-        if path.is_empty() && (operand.directory == libc::AT_FDCWD || !operand.access.may_change()) {
+        let access = operand.access;
+        let is_reading = !access.may_change();
+        if path.is_empty() && (operand.directory == libc::AT_FDCWD || is_reading && access.effect != Effect::Lists)
+            || is_reading && !self.judge.may_redirect(path)
+        {
             return Ok(());
         }
-        let verdict = self.judge.check(Caller::Test, (operand.directory, path), operand.access);
-        if self.only_observes {
-            if matches!(verdict, Err(Denial::NeedsCopy(_) | Denial::Unsafe(_))) {
-                // If the mark cannot be written, cargo-delay uses its ordinary time limit for this run.
-                _ = File::create(self.judge.places.records.join(CHANGE_MARK));
-            }
-            return Ok(());
-        }
-        let Some(real) = verdict.map_err(deny)? else { return Ok(()) };
+        let before = errno();
+        let verdict = exempt(|| self.judge.check((operand.directory, path), access).map_err(deny));
+        set_errno(before);
+        let Some(real) = verdict? else { return Ok(()) };
         match operand.name {
             Name::Path(index) => {
                 *memory = [real.as_os_str().as_bytes(), b"\0"].concat();

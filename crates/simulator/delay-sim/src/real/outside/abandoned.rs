@@ -5,13 +5,7 @@
 //! server has closed the other half. With TLS or another protocol, it can only wait.
 
 use super::Outside;
-use crate::{
-    devices::Devices,
-    machine::real_time,
-    real::{driver, guard},
-    scheduler::Scheduler,
-    wire::End,
-};
+use crate::{devices::Devices, machine::real_time, real::driver, scheduler::Scheduler, wire::End};
 use std::time::Duration;
 
 /// A request that is about to end, such as the last `COMMIT` of a test, gets this long. So does each cancellation.
@@ -59,7 +53,6 @@ impl Outside {
         scheduler.facts.end = end;
         driver::tell_end(end, text);
         self.clean_up(scheduler, devices);
-        guard::report(scheduler);
         driver::reply(scheduler, devices);
         // SAFETY: it has no preconditions.
         unsafe { libc::_exit(0) }

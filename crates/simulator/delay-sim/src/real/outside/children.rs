@@ -37,7 +37,7 @@ pub(crate) fn exist() -> bool {
     // SAFETY: zeros are a valid value, and the call writes only that.
     unsafe {
         let mut info: libc::siginfo_t = mem::zeroed();
-        libc::waitid(libc::P_ALL, 0, &raw mut info, libc::WEXITED | libc::WNOHANG | libc::WNOWAIT) == 0
+        libc::waitid(libc::P_ALL, 0, &raw mut info, libc::WEXITED | libc::WNOHANG | libc::WNOWAIT | libc::__WALL) == 0
     }
 }
 
