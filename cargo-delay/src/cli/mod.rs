@@ -6,7 +6,6 @@
 
 pub(crate) mod attach;
 pub(crate) mod cargo;
-pub(crate) mod filterset;
 pub(crate) mod named_server;
 pub(crate) mod partition;
 #[cfg(test)]
@@ -15,9 +14,10 @@ pub(crate) mod screen;
 mod search;
 mod unchanged;
 
-use crate::cli::{attach::AttachArgs, cargo::CargoArgs, filterset::Filterset};
+use crate::cli::{attach::AttachArgs, cargo::CargoArgs};
 use anstyle::{AnsiColor, Effects};
 use clap::{Arg, ArgAction, Args, Parser, ValueEnum, builder::Styles};
+use delay_formats::settings_file::filterset::Filterset;
 pub(crate) use search::{SearchArgs, parse_size};
 use std::path::PathBuf;
 pub(crate) use unchanged::{Flavor, RiskName, ServerArgs, Time, UnchangedArgs};

@@ -5,13 +5,11 @@
 
 use crate::{
     build::workspace::Workspace,
-    cli::{
-        FilterArgs, RunIgnored,
-        filterset::{Filterset, Subject},
-    },
+    cli::{FilterArgs, RunIgnored},
     exit::error::Error,
     suite::discover::Test,
 };
+use delay_formats::settings_file::filterset::{Filterset, Members, Subject};
 
 /// A test is meant if it matches one of the words (or there are none), none of the skipped ones, and is as ignored as asked.
 #[derive(Debug, Clone)]
@@ -119,8 +117,9 @@ impl Filter {
 
 /// Whether a test of `workspace` is in `set`.
 pub(crate) fn is_in(set: &Filterset, workspace: &Workspace, test: &Test) -> bool {
-    let (members, depends) = (&workspace.members(), &|user: &str, used: &str| workspace.depends(user, used));
-    set.matches(&Subject { binary_id: &test.binary.id, test: &test.record.path, members, depends })
+    let (names, depends) = (&workspace.members(), &|user: &str, used: &str| workspace.depends(user, used));
+    let members = Some(Members { names, depends });
+    set.matches(&Subject { binary_id: &test.binary.id, test: &test.record.path, members })
 }
 
 /// The one of `known` whose name is most like `wanted`, if it is like it at all.

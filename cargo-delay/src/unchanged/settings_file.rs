@@ -5,7 +5,6 @@ use crate::{
     cli::{
         Flavor, RiskName, Time,
         cargo::CargoArgs,
-        filterset::Filterset,
         named_server::{NamedServer, without_passwords},
         parse_size,
     },
@@ -17,22 +16,21 @@ use delay_driver::{
     accepted::{OPERATIONS, PAIR_SEPARATOR},
     risk::Risk,
 };
+pub(super) use delay_formats::settings_file::FILE;
 use delay_formats::{
     numbers::{count, parse_milliseconds},
     protocol::BEYOND_BOUND_RISK,
+    settings_file::{DisposablePath, filterset::Filterset},
     symptom::{self, kind_of},
 };
 use delay_sim::wire::{Fault, Settings, parse_fault};
 use serde::Deserialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    env, fs, io,
+    fs, io,
     num::NonZeroU64,
     path::PathBuf,
 };
-
-/// From the workspace's directory, beside nextest's file.
-pub(super) const FILE: &str = ".config/delay.toml";
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -149,23 +147,6 @@ impl TryFrom<String> for Faults {
 
     fn try_from(text: String) -> Result<Self, String> {
         text.split_terminator(',').map(parse_fault).collect::<Result<_, _>>().map(Self)
-    }
-}
-
-/// An entry of `disposable-paths`, with a leading `~` expanded.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(try_from = "PathBuf")]
-struct DisposablePath(PathBuf);
-
-impl TryFrom<PathBuf> for DisposablePath {
-    type Error = &'static str;
-
-    fn try_from(path: PathBuf) -> Result<Self, Self::Error> {
-        match path.strip_prefix("~") {
-            Ok(below) => env::home_dir().map(|home| Self(home.join(below))).ok_or("the home directory is unknown"),
-            Err(_) if path.as_os_str().is_empty() => Err("expected a path; \".\" stands for the whole workspace"),
-            Err(_) => Ok(Self(path)),
-        }
     }
 }
 
@@ -297,7 +278,7 @@ impl<'a> SettingsFile<'a> {
     /// The absolute paths that the schedules of a `test` may change in place.
     pub(super) fn disposable_paths(&self, test: &Test) -> Vec<PathBuf> {
         let paths = self.of(test).into_iter().flat_map(|entry| &entry.disposable_paths);
-        paths.map(|path| self.workspace.root().as_std_path().join(&path.0)).collect()
+        paths.map(|path| path.absolute(self.workspace.root().as_std_path())).collect()
     }
 
     fn matches(&self, entry: &Entry, test: &Test) -> bool {

@@ -27,6 +27,8 @@ pub mod recording;
 #[cfg(feature = "results")]
 pub mod report;
 pub mod settings;
+#[cfg(feature = "settings-file")]
+pub mod settings_file;
 pub mod shape;
 pub mod shrink;
 pub mod site;

@@ -1,6 +1,6 @@
 //! nextest's filtersets, such as `package(shop) & test(/^cart::/)`.
 //!
-//! nextest's own parser needs the whole graph of dependencies, and would double the time of installing this command.
+//! nextest's own parser needs the whole graph of dependencies, and would double the time of installing the command.
 
 use regex_lite::Regex;
 use serde::Deserialize;
@@ -20,9 +20,10 @@ const PREDICATES: [(&str, char); 8] = [
 
 const DEPTH_MAX: usize = 64;
 
+/// A parsed filter, with its text.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct Filterset {
+pub struct Filterset {
     text: String,
     set: Set,
 }
@@ -38,48 +39,67 @@ enum Set {
 }
 
 /// A test, as a filter sees it.
-pub(crate) struct Subject<'a> {
+#[derive(Debug)]
+pub struct Subject<'a> {
     /// `package`, `package::test` or `package::kind/name`.
-    pub(crate) binary_id: &'a str,
-    pub(crate) test: &'a str,
-    pub(crate) members: &'a [&'a str],
+    pub binary_id: &'a str,
+    /// The name that libtest knows the test by.
+    pub test: &'a str,
+    /// `None` in a test binary, which does not know its workspace's members.
+    pub members: Option<Members<'a>>,
+}
+
+/// The members of a workspace.
+pub struct Members<'a> {
+    /// The names of their packages.
+    pub names: &'a [&'a str],
     /// Whether a member is the other, or needs it.
-    pub(crate) depends: &'a dyn Fn(&str, &str) -> bool,
+    pub depends: &'a dyn Fn(&str, &str) -> bool,
+}
+
+impl fmt::Debug for Members<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.names.fmt(f)
+    }
 }
 
 impl Filterset {
-    pub(crate) fn matches(&self, subject: &Subject<'_>) -> bool {
-        self.set.matches(subject)
+    /// Whether the filter is certain to select the test. It is not if the answer depends on members that are unknown.
+    pub fn matches(&self, subject: &Subject<'_>) -> bool {
+        self.set.matches(subject, false)
     }
 
     /// `name` as an argument.
-    pub(crate) fn escaped(name: &str) -> String {
+    pub fn escaped(name: &str) -> String {
         name.replace('\\', r"\\").replace(')', r"\)").replace(',', r"\,")
     }
 }
 
 impl Set {
-    fn matches(&self, subject: &Subject<'_>) -> bool {
+    fn matches(&self, subject: &Subject<'_>, if_unknown: bool) -> bool {
         let (predicate, pattern) = match self {
             Self::Predicate(predicate, pattern) => (*predicate, pattern),
-            Self::Not(set) => return !set.matches(subject),
-            Self::Intersection(sets) => return sets.iter().all(|set| set.matches(subject)),
-            Self::Union(sets) => return sets.iter().any(|set| set.matches(subject)),
+            Self::Not(set) => return !set.matches(subject, !if_unknown),
+            Self::Intersection(sets) => return sets.iter().all(|set| set.matches(subject, if_unknown)),
+            Self::Union(sets) => return sets.iter().any(|set| set.matches(subject, if_unknown)),
         };
-        let Subject { binary_id, test, members, depends } = subject;
+        let Subject { binary_id, test, members } = subject;
         let (package, (kind, binary)) = match binary_id.split_once("::") {
             Some((package, target)) => (package, target.split_once('/').unwrap_or(("test", target))),
             None => (*binary_id, ("lib", &*binary_id.replace('-', "_"))),
         };
-        let mut named = members.iter().filter(|member| pattern.is_match(member));
+        let is_related = |is_related: &dyn Fn(&Members<'_>, &str) -> bool| match members {
+            Some(members) => members.names.iter().any(|name| pattern.is_match(name) && is_related(members, name)),
+            None => pattern.is_match(package) || if_unknown,
+        };
         match predicate {
             "test" => pattern.is_match(test),
             "package" => pattern.is_match(package),
             "binary_id" => pattern.is_match(binary_id),
             "binary" => pattern.is_match(binary),
             "kind" => pattern.is_match(kind),
-            "deps" => named.any(|member| depends(member, package)),
-            "rdeps" => named.any(|member| depends(package, member)),
+            "deps" => is_related(&|members, name| (members.depends)(name, package)),
+            "rdeps" => is_related(&|members, name| (members.depends)(package, name)),
             _ => pattern.is_match("target"),
         }
     }
@@ -225,7 +245,8 @@ mod tests {
         let set = Filterset::try_from(text.to_owned())?;
         let depends = |user: &str, used: &str| user == used || used == "base";
         let matches = |(binary_id, test)| {
-            set.matches(&Subject { binary_id, test, members: &["my-shop", "base"], depends: &depends })
+            let members = Some(Members { names: &["my-shop", "base"], depends: &depends });
+            set.matches(&Subject { binary_id, test, members })
         };
         Ok((0..TESTS.len()).filter(|at| matches(TESTS[*at])).map(|at| at.to_string()).collect())
     }
@@ -249,6 +270,20 @@ mod tests {
             (&pasted, "1"),
         ] {
             assert_eq!(chosen(text).as_deref(), Ok(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_filter_that_depends_on_unknown_members_selects_nothing() {
+        let subject = Subject { binary_id: "my-shop", test: "adds", members: None };
+        for (text, expected) in [
+            ("rdeps(base)", false),
+            ("not rdeps(base)", false),
+            ("all() - deps(base)", false),
+            ("deps(base) | test(adds)", true),
+            ("deps(my-shop)", true),
+        ] {
+            assert_eq!(text.parse::<Filterset>().unwrap().matches(&subject), expected, "{text}");
         }
     }
 
