@@ -350,7 +350,12 @@ impl<'a> SettingsFile<'a> {
             let test = if entry.applies_to_delay_tests() { "test" } else { "unchanged test" };
             format!("in {FILE}, the filter `{}` matches no {test} that was built", entry.filter)
         };
-        relevant.filter(|entry| !tests.iter().any(|test| self.matches(entry, test))).map(sentence).collect()
+        // A delay test reads its disposable paths itself.
+        let uses = |entry: &Entry, test| {
+            self.matches(entry, test)
+                || !entry.disposable_paths.is_empty() && is_in(&entry.filter, self.workspace, test)
+        };
+        relevant.filter(|entry| !tests.iter().any(|test| uses(entry, test))).map(sentence).collect()
     }
 }
 

@@ -12,6 +12,8 @@ mod recordings;
 mod replay;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod shared_engine;
+#[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
+mod user_files;
 mod verdicts;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(delay_portable)))]
 mod watched_memory;

@@ -578,6 +578,7 @@ fn by_itself<'b, T: Send>(
         on_risk: &|_| {},
         standing: &|_| Standing::New,
         checkpoint: None,
+        confinement: None,
     };
     with_session(&setup, work, run).unwrap_or_else(|error| panic!("{error}"))
 }

@@ -13,6 +13,7 @@ mod bound;
 mod checker;
 mod checkpoint;
 mod config;
+mod confinement;
 pub mod conformance;
 mod digest;
 pub mod failure;
@@ -33,6 +34,7 @@ mod settings_text;
 mod setup;
 mod stepper;
 mod test;
+mod unconfined;
 mod warn;
 
 pub use body::{Erased, Outcome};

@@ -4,6 +4,7 @@ use super::{
     body::Counted,
     checkpoint::Checkpoint,
     config::{Inconclusive, Resolved},
+    confinement::Confinement,
     quiet::{self, Prints},
     session::{Failure, Risks, Session, Standing, Work},
 };
@@ -84,6 +85,8 @@ pub(super) struct Setup<'s, 'b> {
     /// Whether the user has pinned or accepted a failure.
     pub(super) standing: &'s (dyn Fn(&Violation) -> Standing + Sync),
     pub(super) checkpoint: Option<&'s Checkpoint>,
+    /// Keeps the session from changing the user's files.
+    pub(super) confinement: Option<&'s Confinement>,
 }
 
 /// Starts a session for the work, and hands it to `run` with its explorer. Fails if that is unknown.
@@ -110,6 +113,9 @@ pub(super) fn with_session<T: Send>(
     }
     quiet::install_hook();
     on_own_thread(|| {
+        if let Some(confinement) = setup.confinement {
+            confinement.confine_this_thread();
+        }
         let budget = Budget::start(settings.limits, setup.interrupted, setup.progress).within(Room::new(&settings));
         let baseline_time = resolved.baseline_time();
         #[cfg(feature = "test-hooks")]

@@ -7,6 +7,7 @@
 //! were right; a change of anything here or of `Saved` is a new version. A file is written beside the old one and then takes its place.
 
 use super::{Assumptions, Subject};
+use crate::harness::unconfined::Unconfined;
 use crc32c::{Crc32cReader, Crc32cWriter};
 use delay_explorers::search::saved::{Position, Saved};
 use delay_formats::{
@@ -61,16 +62,29 @@ struct Front<'s> {
     saved: Cow<'s, Saved>,
 }
 
-/// Saves a search.
-pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &Saved) -> io::Result<()> {
+/// Saves a search. The calling thread only fills the file, so it may be confined.
+pub(super) fn save(
+    files: &Unconfined,
+    path: &Path,
+    head: &Head,
+    assumptions: &Assumptions,
+    saved: &Saved,
+) -> io::Result<()> {
     let Assumptions { premises, splits } = *assumptions;
     let front = Front { head: head.clone(), premises, splits: splits.to_words(), saved: Cow::Borrowed(saved) };
     let front = postcard::to_vec(&front).map_err(io::Error::other)?;
-    let mut file = temporary::beside(path)?;
+    let (beside, path) = (path.to_owned(), path.to_owned());
+    let mut file = files.run(move || temporary::beside(&beside))?;
+    let filled = fill(file.as_file_mut(), &front, saved);
+    // After an error, dropping the file removes it.
+    files.run(move || filled.and_then(|()| file.persist(path).map(drop).map_err(|failed| failed.error)))
+}
+
+fn fill(file: &mut fs::File, front: &[u8], saved: &Saved) -> io::Result<()> {
     file.write_all(&[0; HEADER_BYTES as usize])?;
-    let mut out = BufWriter::new(Crc32cWriter::new(&mut file));
+    let mut out = BufWriter::new(Crc32cWriter::new(&mut *file));
     out.write_all(&(front.len() as u64).to_le_bytes())?;
-    out.write_all(&front)?;
+    out.write_all(front)?;
     if let Saved::Exhaustive(Position { visited, .. }) = saved {
         for words in [&visited.states, &visited.pairs] {
             [words.len() as u64].iter().chain(words).try_for_each(|word| out.write_all(&word.to_le_bytes()))?;
@@ -84,9 +98,7 @@ pub(super) fn save(path: &Path, head: &Head, assumptions: &Assumptions, saved: &
     file.write_all(&bytes.to_le_bytes())?;
     file.write_all(&checksum.to_le_bytes())?;
     // The contents must be on disk before the file gets its name.
-    file.as_file().sync_all()?;
-    file.persist(path)?;
-    Ok(())
+    file.sync_all()
 }
 
 /// Reads a checkpoint: what it is of, what it took for granted, and how far it had come.

@@ -17,6 +17,7 @@ mod format;
 #[cfg(test)]
 mod tests;
 
+use super::unconfined::Unconfined;
 use delay_explorers::search::saved::Saved;
 use delay_formats::{
     coverage::Coverage,
@@ -69,6 +70,7 @@ pub(super) struct Checkpoint {
     pub(super) path: PathBuf,
     pub(super) every: Duration,
     head: Head,
+    files: Unconfined,
     /// What lay there, until a search goes on from it.
     found: Mutex<Option<(Assumptions, Saved)>>,
     /// Why it could not be saved the last time.
@@ -101,7 +103,7 @@ impl Checkpoint {
         // Made for the sake of its directory, and gone at once.
         temporary::beside(&path).map_err(|error| format!("cannot save the search to {shown}: {error}"))?;
         let (found, problem) = (Mutex::new(found), Mutex::new(None));
-        Ok(Self { path, every: place.every, head, found, problem })
+        Ok(Self { path, every: place.every, head, files: Unconfined::start(), found, problem })
     }
 
     /// What a person has to know before the search.
@@ -125,7 +127,7 @@ impl Checkpoint {
 
     /// Saves a search.
     pub(super) fn save(&self, assumptions: &Assumptions, saved: &Saved) {
-        let problem = format::save(&self.path, &self.head, assumptions, saved).err();
+        let problem = format::save(&self.files, &self.path, &self.head, assumptions, saved).err();
         *self.problem.lock().unwrap_or_else(PoisonError::into_inner) = problem;
     }
 

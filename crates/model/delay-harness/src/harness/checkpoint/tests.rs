@@ -195,7 +195,7 @@ fn a_checkpoint_of_another_binary_is_refused() {
     let path = saved(directory.path(), &sampling());
     let mut binary = Digest::own().unwrap();
     binary.checksum ^= 1;
-    save(&path, &Head { subject: subject(), binary }, &ASSUMPTIONS, &sampling()).unwrap();
+    save(&Unconfined::start(), &path, &Head { subject: subject(), binary }, &ASSUMPTIONS, &sampling()).unwrap();
     let error = open(directory.path(), &subject()).unwrap_err();
     assert!(error.starts_with("the test binary has changed since the search"), "{error}");
 }

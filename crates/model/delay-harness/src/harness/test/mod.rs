@@ -12,6 +12,7 @@ use super::{
     checker::Checker,
     checkpoint::{Checkpoint, Subject},
     config::{self, Config, Expect, Inconclusive, Resolved},
+    confinement::{self, Confined, Confinement},
     failure,
     inspect::Inspected,
     quiet::{self, Prints},
@@ -19,6 +20,7 @@ use super::{
     schedule,
     session::{Failure, Shown, Standing, Work},
     setup::{OwnExplorer, Setup, unknown_explorer, with_session},
+    unconfined::Unconfined,
     warn,
 };
 use crate::replay::{Replayed, story::Story};
@@ -42,7 +44,7 @@ use delay_formats::{
 use pins::Pins;
 use risk::Accepted;
 use std::{
-    env,
+    env, io,
     panic::resume_unwind,
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
@@ -82,7 +84,7 @@ pub fn run<'b>(test: &Test<'_>, checker: &Checker, pin: &(dyn Fn(&Pin<'_>) + Syn
     let interrupted = AtomicBool::new(false);
     let clock = Budget::start(Limits::default(), &interrupted, &|_, _| {});
     let prints = Prints::of_test(&record.path);
-    let run = Run {
+    let mut run = Run {
         name: TestName { package: record.package, krate: record.krate, path: record.path },
         place: format!("{}:{}", record.file, record.line),
         manifest_dir: env::var_os("CARGO_MANIFEST_DIR").map_or_else(|| test.manifest_dir.into(), PathBuf::from),
@@ -93,7 +95,10 @@ pub fn run<'b>(test: &Test<'_>, checker: &Checker, pin: &(dyn Fn(&Pin<'_>) + Syn
         own_explorer: test.own_explorer,
         body,
         prints,
+        confinement: None,
+        files: Unconfined::start(),
     };
+    run.confinement = run.prepare_confinement();
     let mut config = checker.config;
     if test.own_explorer.is_some() {
         // Stands until a flag or a variable names another.
@@ -133,6 +138,9 @@ struct Run<'r, 'b> {
     own_explorer: Option<&'r dyn OwnExplorer>,
     body: &'b Body<'b>,
     prints: Prints,
+    /// `None` on a system without Landlock.
+    confinement: Option<Confinement>,
+    files: Unconfined,
 }
 
 /// How the test ends.
@@ -166,6 +174,12 @@ fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
     let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
     let terms = Terms::new(budget, limits.process_memory().min(own));
     Terms { budget_ms: Some(milliseconds(budget)), expects_failure: expect == Expect::Fail, error_if_open, ..terms }
+}
+
+/// Adds a paragraph to a report. If its trace was saved in a file, the commands that replay and pin it stay the last paragraph.
+fn insert_before_commands(rows: &mut Vec<Row>, trace: Option<&Path>, paragraph: impl IntoIterator<Item = Row>) {
+    let at = trace.and(rows.iter().rposition(|row| *row == Row::BLANK)).unwrap_or(rows.len());
+    rows.splice(at..at, paragraph);
 }
 
 fn tell_progress(emitter: &Emitter, interrupted: &AtomicBool, elapsed: Duration, progress: &Progress) {
@@ -248,6 +262,22 @@ impl<'b> Run<'_, 'b> {
         }
     }
 
+    fn prepare_confinement(&self) -> Option<Confinement> {
+        Confinement::new(&Confined {
+            name: &self.name,
+            package: &self.manifest_dir,
+            target: &self.target_directory(),
+            is_alone: self.prints == Prints::Ours,
+            warn: &|text| self.warn(text),
+        })
+    }
+
+    /// The paragraph that names the remedy, if the confinement may have caused a `violation`.
+    fn remedy(&self, violation: &Violation) -> Vec<Row> {
+        let confinement = self.confinement.as_ref().filter(|_| confinement::may_have_caused(violation));
+        confinement.map_or_default(|confinement| vec![Row::BLANK, Row::verbatim(confinement.remedy())])
+    }
+
     fn resolve(&self, config: Config, overrides: &Overrides) -> Result<Resolved, String> {
         let mut resolved = Resolved::new(config, overrides).map_err(|error| error.to_string())?;
         resolved.fits().map_err(|error| error.to_string())?;
@@ -311,6 +341,7 @@ impl<'b> Run<'_, 'b> {
             on_risk: &|_| {},
             standing: &|_| Standing::New,
             checkpoint: None,
+            confinement: self.confinement.as_ref(),
         }
     }
 
@@ -434,7 +465,8 @@ impl<'b> Run<'_, 'b> {
 
     /// Saves a failure at once: whatever happens while it is minimised, it is not lost. Returns whether it could.
     fn save(&self, failure: &Failure, path: &Path) -> bool {
-        let saved = pin::save(path, &text::print(&failure.trace));
+        let (path, text) = (path.to_owned(), text::print(&failure.trace));
+        let saved = self.files.run(move || pin::save(&path, &text).map_err(io::Error::other));
         saved.map_err(|error| self.warn(error.to_string())).is_ok()
     }
 
@@ -453,10 +485,8 @@ impl<'b> Run<'_, 'b> {
             });
             let bound = resolved.config.bound().reason_to_include(failure.distance());
             let reason = pin.or(bound.map(|reason| Row::sentence("bound: ", reason)));
-            // The commands that replay and pin the trace stay in the last paragraph.
-            let rows = &mut finding.report.rows;
-            let at = path.and(rows.iter().rposition(|row| *row == Row::BLANK)).unwrap_or(rows.len());
-            rows.splice(at..at, reason.into_iter().flat_map(|reason| [Row::BLANK, reason]));
+            let paragraph = reason.into_iter().flat_map(|reason| [Row::BLANK, reason]);
+            insert_before_commands(&mut finding.report.rows, path, paragraph);
         }
         // The command keeps only the last finding with each title. If a pin has reported the same bug,
         // reuse the pin's title, so that the bug is shown once.
@@ -472,6 +502,7 @@ impl<'b> Run<'_, 'b> {
     fn finding(&self, failure: &Failure, how: &str, path: Option<&Path>, pins: &Pins) -> Finding {
         let replay = path.map(|path| suggested(&format!("replay {}", quoted(&self.shown(path)))));
         let mut report = failure::report_within(schedule::columns(), failure, how, replay.as_deref());
+        insert_before_commands(&mut report.rows, path, self.remedy(&failure.violation));
         if let Some(path) = path.filter(|_| pins.lack(&failure.violation)) {
             let pin = suggested(&format!("pin {}", quoted(&self.shown(path))));
             report.rows.push(Row::verbatim(format!("keep it with:   {pin}")));
@@ -493,6 +524,11 @@ impl<'b> Run<'_, 'b> {
 
     /// `target/delay/<package>/<crate>__<test>.trace`.
     fn trace_file(&self) -> PathBuf {
+        let file = format!("{}.trace", pin::file_stem(&self.name));
+        self.target_directory().join("delay").join(&self.name.package).join(file)
+    }
+
+    fn target_directory(&self) -> PathBuf {
         let exe = env::current_exe().unwrap_or_default();
         // Cargo tags the directory only if it has created it.
         let target =
@@ -503,8 +539,6 @@ impl<'b> Run<'_, 'b> {
             .find(|dir| dir.ends_with("delay/.watched"))
             .and_then(|dir| dir.ancestors().nth(2))
             .or(target);
-        let target = target.map_or_else(|| self.manifest_dir.join("target"), Path::to_path_buf);
-        let file = format!("{}.trace", pin::file_stem(&self.name));
-        target.join("delay").join(&self.name.package).join(file)
+        target.map_or_else(|| self.manifest_dir.join("target"), Path::to_path_buf)
     }
 }

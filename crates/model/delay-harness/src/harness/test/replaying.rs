@@ -38,7 +38,7 @@ impl Run<'_, '_> {
                 Ok(both) => both,
                 Err(message) => return self.error(ErrorKind::Invalid, message, None),
             };
-        let report = report(&now);
+        let report = self.report(&now);
         self.save_notes(&now.trace, &now.story);
         self.say(&report.to_string());
         self.emitter.send(Event::Replayed(ReplayedEvent {
@@ -78,7 +78,7 @@ impl Run<'_, '_> {
                 Err(message) => return invalid(message),
             };
         if stop.is_none() {
-            self.say(&report(&now).to_string());
+            self.say(&self.report(&now).to_string());
         } else if variable(ATTACHED_ENV).is_some() {
             let (how, code) = match outcome {
                 ReplayOutcome::AsRecorded => ("as recorded", 0),
@@ -135,13 +135,13 @@ impl Run<'_, '_> {
         }
         Ok(Compared { now, outcome, seen })
     }
-}
 
-fn report(now: &Replayed) -> Report {
-    Failure::of(now).map_or_else(
-        || failure::passing_schedule(&now.story, columns()),
-        |failure| failure::report_within(columns(), &failure, "replayed", None),
-    )
+    fn report(&self, now: &Replayed) -> Report {
+        let Some(failure) = Failure::of(now) else { return failure::passing_schedule(&now.story, columns()) };
+        let mut report = failure::report_within(columns(), &failure, "replayed", None);
+        report.rows.extend(self.remedy(&failure.violation));
+        report
+    }
 }
 
 /// How a replay compares with its trace, and what was seen. There is a `status` if the trace's own decisions have not failed.
