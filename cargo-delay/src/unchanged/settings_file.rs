@@ -70,7 +70,7 @@ pub(super) struct Entry {
     pub(super) race_requests: Option<bool>,
     /// With `true`, like `--check-memory`.
     check_memory: Option<bool>,
-    /// A list of files and directories that schedules may change in place, for example `["/tmp/cache", "~/.cache/app"]`. Their contents
+    /// A list of files and directories that both kinds of test may really change, for example `["/tmp/cache", "~/.cache/app"]`. Their contents
     /// can be lost. A relative path begins at the workspace. Globs and variables are not expanded.
     #[serde(default)]
     disposable_paths: Vec<DisposablePath>,

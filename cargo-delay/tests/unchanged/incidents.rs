@@ -144,14 +144,15 @@ async fn swaps_files_after_its_start() {
     faults(Fault::Drop, 2);
     limit_outages(10 * TICK, TICK);
     call("a", 1).await;
-    // A fork of the kept start is the first to change the files. All incidents after it have a private copy.
+    // A fork of the kept start is the first to change the files. All incidents after it have private copies of those.
     let is_fork = fs::read_link("/proc/self").unwrap() != process;
-    if is_fork || fs::read_link("/proc/self/cwd").unwrap() != env::current_dir().unwrap() {
+    let inode = std::os::unix::fs::MetadataExt::ino(&fs::metadata("files").unwrap());
+    if is_fork || inode.to_string() != fs::read_to_string("files/inode").unwrap() {
         assert_eq!(fs::read("files/a").unwrap(), b"a");
         for (from, to) in [("a", "spare"), ("b", "a"), ("spare", "b")] {
             fs::rename(format!("files/{from}"), format!("files/{to}")).unwrap();
         }
-        fs::File::options().append(true).open("../incidents-swaps").unwrap().write_all(b".").unwrap();
+        assert!(!has("tell"), "the files are swapped");
     }
 }
 
@@ -159,7 +160,7 @@ async fn swaps_files_after_its_start() {
 #[tokio::test]
 async fn crashes_after_an_append() {
     fn path() -> &'static str {
-        if has("outside") { "../incidents-swaps" } else { "files/a" }
+        if has("outside") { "../incidents-log" } else { "files/a" }
     }
     let node = Node::start("a", async || fs::File::options().append(true).open(path()).unwrap().write_all(b"+").unwrap());
     sleep(TICK).await;

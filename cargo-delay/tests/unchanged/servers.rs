@@ -313,7 +313,7 @@ mod passes {
     /// Each schedule finds that the daemon of the one before is gone.
     #[tokio::test]
     async fn a_daemon_is_left_behind() {
-        let earlier = fs::read_to_string("daemon").unwrap_or_default();
+        let earlier = fs::read_to_string("../daemon").unwrap_or_default();
         assert!(fs::read(format!("/proc/{}/cmdline", earlier.trim())).is_err() || earlier.is_empty());
         Command::new("sh").args(["-c", "setsid sleep 600 & echo $! > ../daemon"]).status().await.unwrap();
     }

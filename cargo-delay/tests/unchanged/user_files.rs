@@ -36,6 +36,7 @@ unsafe extern "C" {
     fn fclose(stream: *mut c_void) -> i32;
     fn mkstemp(template: *mut c_char) -> i32;
     fn shm_open(name: *const c_char, flags: i32, mode: u32) -> i32;
+    fn system(command: *const c_char) -> i32;
     fn alarm(seconds: u32) -> u32;
     fn mmap(address: usize, length: usize, protection: i32, flags: i32, fd: i32, offset: i64) -> *mut u8;
 }
@@ -215,6 +216,13 @@ tests!(random_8 8 random_9 9 random_10 10 random_11 11 random_12 12 random_13 13
 fn always_fails_after_a_change() {
     fs::remove_file("files/0/a").unwrap();
     panic!("the real failure");
+}
+
+/// Looks for a file as if from `CARGO_BIN_EXE_*`, which lies deeper than under `cargo test`.
+#[test]
+fn always_fails_in_our_build_directory() {
+    let build = Path::new(&env::var("CARGO_TARGET_DIR").unwrap()).canonicalize().unwrap().join("delay/.tokio/build");
+    assert!(build.join("../delay").exists());
 }
 
 #[test]
@@ -406,6 +414,8 @@ fn passes_with_a_child_and_temporary_files() {
 fn passes_with_a_change_after_its_child() {
     env::set_current_dir("files/0").unwrap();
     assert!(succeeds(r#"grep b "$0""#, "b"));
+    // SAFETY: the string ends in a zero byte.
+    assert_eq!(unsafe { system(c"grep -q b b".as_ptr()) }, 0);
     fs::write("new", "").unwrap();
     loses_an_update();
 }
@@ -414,8 +424,11 @@ fn passes_with_a_change_after_its_child() {
 fn passes_with_the_paths_of_cargo() {
     let profile = Path::new(&env::var("CARGO_TARGET_DIR").unwrap()).canonicalize().unwrap().join("debug");
     assert!(env::current_exe().unwrap().canonicalize().unwrap().starts_with(&profile));
-    let output = Command::new(profile.join("examples/user-files-example")).output().unwrap();
-    assert_eq!(output.stdout, b"present\n");
+    let (example, link) = (profile.join("examples/user-files-example"), env::temp_dir().join("link"));
+    symlink(&example, &link).unwrap();
+    for path in [example, link] {
+        assert_eq!(Command::new(path).output().unwrap().stdout, b"present\n");
+    }
 }
 
 #[test]

@@ -36,6 +36,13 @@ pub(super) const HANGS_AFTER: Duration = Duration::from_secs(5);
 
 const POLL: Duration = Duration::from_millis(5);
 
+/// The facts that make the files differ from those of `cargo test`, each with the words before and after its path.
+const DOUBTS: [(Fact, &str, &str); 3] = [
+    (Fact::ChangesView, "its change to", "went to a private view of the files"),
+    (Fact::LeavesFiles, "earlier schedules have left", "behind"),
+    (Fact::MissesBuildPath, "it looks for", "from a build directory that is not that of `cargo test`"),
+];
+
 /// How the test ends outside the simulator.
 #[derive(PartialEq, Eq)]
 pub(super) enum Plain {
@@ -61,12 +68,14 @@ impl PlainRun {
     /// Why the protection of the user's files may be the reason that both this run and a `simulated` one fail, as the end of a sentence.
     pub(super) fn doubt(&self, simulated: &Execution) -> Option<String> {
         let both = [&self.execution, simulated];
-        let view = both.iter().find_map(|it| it.facts.get(&Fact::ChangesView));
-        let view = view.map(|path| format!("perhaps because its change to {path} went to a private view of the files"));
+        let explain = |(fact, before, after): &(Fact, &str, &str)| {
+            both.iter().find_map(|it| it.facts.get(fact)).map(|path| format!("perhaps because {before} {path} {after}"))
+        };
         let passes_own_path = both.iter().any(|it| it.has(Fact::ReadsOwnPath) && it.has(Fact::HasChildren));
         let own_path = "perhaps because a child process cannot see the paths that `current_exe` leads to";
         let permission = permission_note(&self.execution.output).map(|note| format!("and {note}"));
-        let doubt = permission.or(view).or(passes_own_path.then(|| own_path.to_owned()))?;
+        let doubt =
+            permission.or_else(|| DOUBTS.iter().find_map(explain)).or(passes_own_path.then(|| own_path.to_owned()))?;
         Some(format!("{doubt}; run it with `cargo test`"))
     }
 }

@@ -54,7 +54,8 @@ fn wrappers_and_runners_are_used_and_checked() {
 fn the_build_and_the_variables_are_those_of_cargo_test() {
     let library = "#![allow(unexpected_cfgs)]\n#[test] fn sees() {\n\
         let seen = [\"INCLUDED\", \"GIVEN\", \"OWN\"].map(|name| std::env::var(name).unwrap()).concat();\n\
-        std::fs::write(\"seen\", format!(\"{seen} {} {} {}\", env!(\"SCRIPT\"), cfg!(debug_assertions), shared::one())).unwrap() }";
+        let seen = format!(\"{seen} {} {} {}\", env!(\"SCRIPT\"), cfg!(debug_assertions), shared::one());\n\
+        assert_eq!(seen, std::fs::read_to_string(\"expected\").unwrap()) }";
     let project = Project::without_delay("configured", library, "shared.path = 'shared'");
     project.write("shared/Cargo.toml", "package = { name = 'shared', edition = '2024' }\nlib.crate-type = ['dylib']");
     project.write("shared/src/lib.rs", "pub fn one() -> String { 1.to_string() }");
@@ -63,8 +64,8 @@ fn the_build_and_the_variables_are_those_of_cargo_test() {
     for (flags, seen) in [("'--cfg', 'special', '-Copt-level=0'", "abc true true 1"), ("", "abc false true 1")] {
         let includes = "include = ['more.toml', { path = 'none.toml', optional = true }]";
         project.write(".cargo/config.toml", &format!("{includes}\nenv.OWN = 'c'\nbuild.rustflags = [{flags}]"));
+        project.write("expected", seen);
         explore_in(&project, "--config env.GIVEN='b'").ends_with(0).says(&["1 passed"]);
-        assert_eq!(project.read("seen"), seen);
     }
 }
 

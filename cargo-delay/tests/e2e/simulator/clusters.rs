@@ -101,7 +101,7 @@ fn a_child_of_the_set_up_keeps_the_incidents_and_an_ignored_flag_is_named() {
 
 #[test]
 fn the_count_of_faults_is_what_the_program_has_seen() {
-    // The program writes to this file, which lies outside its checkout so that every schedule's entry stays. So none of its executions may run ahead on the second core.
+    // The program writes to this file, which is disposable so that every schedule's entry stays. So none of its executions may run ahead on the second core.
     SERVICE.write("../losses", "");
     let mut command = SERVICE.command(&["test", "counts_its_losses", "--samples", "20", "--jobs", "2", "-v"]);
     command.env("LOSSES", SERVICE.path("../losses"));

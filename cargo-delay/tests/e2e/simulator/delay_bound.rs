@@ -191,9 +191,11 @@ fn the_outcomes_within_a_bound_are_those_of_brute_force() {
     let project = Project::without_delay("bounded", &library, "");
     for (delays, samples, claim) in [(1, "60", "complete up to 1 delay ("), (2, "600", "complete up to 2 delays (")] {
         let words = ["test", "-v", "--max-delays", &delays.to_string(), "--budget", "1h"];
+        let disposable: Vec<String> = (0..PROGRAMS).map(|seed| format!("../outcomes-{seed}")).collect();
+        let mut settings = format!("[[overrides]]\nfilter = 'all()'\ndisposable-paths = {disposable:?}\n");
+        project.write(".config/delay.toml", &settings);
         let told = project.delay(&[&words[..], &["--samples", samples]].concat()).ends_with(0).stderr;
         // Samples would add outcomes. So it runs again, with no more schedules than it says that the bound took.
-        let mut settings = String::new();
         for seed in 0..PROGRAMS {
             let result =
                 told.split("PASS").find(|it| it.split([' ', ':', '\n']).any(|word| word == format!("p{seed}")));

@@ -8,7 +8,7 @@ use crate::support::{
 use delay_driver::budget::Budget;
 use delay_sim::wire::{Draw, Fact, Limits, REVISION, Reply, Sample, Schedule};
 use regex_lite::Regex;
-use std::{collections::BTreeSet, fs, path::Path, time::Duration};
+use std::{collections::BTreeSet, fs, os::unix::fs::MetadataExt as _, path::Path, time::Duration};
 
 fn run(project: &Project, edits: &str, words: &str, test: Option<&str>) -> Outcome {
     let mut command = project.command(&words.split(' ').collect::<Vec<_>>());
@@ -142,18 +142,21 @@ fn check_the_fast_build(project: &Project, fast: &Path) {
 }
 
 fn check_that_forks_and_crashes_spare_the_users_files(project: &Project) {
-    for (file, text) in [("files/a", "a"), ("files/b", "b"), ("../incidents-swaps", "")] {
+    let files = [("files/a", "a"), ("files/b", "b"), ("../incidents-log", "")];
+    for (file, text) in files {
         project.write(file, text);
     }
-    let swapping = run(project, "", "test swaps_files_after_its_start --samples 100 -v", None);
-    swapping.ends_with(0).says(&["PASS"]).does_not_say("failed only");
-    let swaps = project.read("../incidents-swaps");
-    assert!(swaps.len() > 1, "{swaps}");
-    let crashing = |edits| run(project, edits, "test crashes_after_an_append --samples 20", None);
-    crashing("").ends_with(100).says(&["the append is lost"]);
-    has_in_order(&crashing("outside").ends_with(0).stderr, &["OPEN", "incidents-swaps is neither in TMPDIR"]);
-    assert_eq!(["files/a", "files/b"].map(|file| project.read(file)), ["a", "b"]);
-    assert!(project.read("../incidents-swaps").starts_with(&format!("{swaps}++")));
+    project.write("files/inode", &project.path("files").metadata().unwrap().ino().to_string());
+    let swapping = |edits| run(project, edits, "test swaps_files_after_its_start --samples 100 -v", None);
+    swapping("").ends_with(0).says(&["PASS"]).does_not_say("failed only");
+    // With this edit, the test panics after each swap. So the result shows that the swaps take place.
+    swapping("tell").says(&["OPEN", "fails when run again"]);
+    for edits in ["", "outside"] {
+        run(project, edits, "test crashes_after_an_append --samples 20", None)
+            .ends_with(100)
+            .says(&["the append is lost"]);
+    }
+    assert_eq!(files.map(|(file, _)| (file, project.read(file))), files.map(|(file, text)| (file, text.to_owned())));
 }
 
 #[test]

@@ -151,6 +151,9 @@ fn the_statements_that_matter_are_reported_and_drawn_with_their_connections() {
 fn correct_tests_pass_with_waits_random_names_and_children() {
     let setup = Setup::new();
     setup
+        .project
+        .write(".config/delay.toml", "[[overrides]]\nfilter = 'test(a_daemon)'\ndisposable-paths = ['../daemon']");
+    setup
         .explore("passes:: --samples 30 --without slow-tasks,cancellation,yields")
         .ends_with(0)
         .says(&["8 tests run: 8 passed"]);

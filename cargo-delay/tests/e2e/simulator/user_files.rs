@@ -105,7 +105,8 @@ fn random_calls_see_the_kernels_answers(project: &Project) {
     run(project, &[], &["replay", trace.to_str().unwrap(), "--debugger", "env"]).says(&["an update is lost"]);
 
     let outcome = explore(project, "always_fails").ends_with(100).does_not_say("NotFound");
-    let outcome = outcome.says_each(&["1 inconclusive, 1 failed", "the plain failure"]);
+    let outcome =
+        outcome.says_each(&["2 inconclusive, 1 failed", "the plain failure", "from a build directory that is not"]);
     outcome.says(&["the real failure", "its change to files/0/a went to a private view", "run it with `cargo test`"]);
 }
 

@@ -22,7 +22,9 @@ pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let chapter = include_str!("../../../../docs/guide/storage.md");
     let example = chapter.split("```").nth(1).unwrap().split_once('\n').unwrap().1;
     project.write("src/guide.rs", &example.replace("delay_testkit::", "tokio::delay::"));
-    project.write(".config/delay.toml", "[[overrides]]\nfilter = 'test(faults_in_the_file)'\nfaults = 'io-error=1'\n");
+    let settings = "[[overrides]]\nfilter = 'test(faults_in_the_file)'\nfaults = 'io-error=1'\n\
+        [[overrides]]\nfilter = 'test(counts_its_losses) | test(its_own_past)'\ndisposable-paths = ['../losses', '../past']\n";
+    project.write(".config/delay.toml", settings);
     project.write("src/special.rs", include_str!("../../unchanged/special.rs"));
     project
 });

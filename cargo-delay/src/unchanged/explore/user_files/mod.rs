@@ -180,7 +180,7 @@ impl UserFiles {
             }
             End::WantsBuildPaths if !mem::replace(&mut self.places.shows_build_paths, true) => Ok(()),
             End::WantsBuildPaths => Err(format!(
-                "a child process would start {}, and find no build there or an outdated one; pass it the path in `CARGO_BIN_EXE_<name>`",
+                "a child process would start {}, and find no build there or an outdated one; let the test start it, or use `CARGO_BIN_EXE_<name>` for a binary",
                 self.places.shown(&decode_path(&execution.end_text)?)
             )),
             _ => return None,

@@ -18,7 +18,11 @@ use crate::{
     },
     real::{
         driver,
-        guard::{self, children::Start, executables::present_build},
+        guard::{
+            self,
+            children::Start,
+            executables::{present_build, present_build_after_fork},
+        },
         outside::children::{is_wait_over, stop},
     },
     scheduler::Wait,
@@ -35,7 +39,7 @@ const WORK_PER_CHILD: u64 = 10_000;
 const CHILD_TIME: u64 = MILLISECOND;
 
 /// Ends the execution unless the child that is about to start can be kept from changing the user's files.
-pub(super) fn guard_children(sim: &mut Sim) -> Start {
+fn guard_children(sim: &mut Sim) -> Start {
     // A seccomp filter cannot be removed.
     snapshot::spend();
     expose(sim);
@@ -45,7 +49,7 @@ pub(super) fn guard_children(sim: &mut Sim) -> Start {
 }
 
 /// The same in a run outside the simulation. Does nothing for any other call that is not simulated.
-pub(super) fn guard_plain_children() -> Option<Start> {
+fn guard_plain_children() -> Option<Start> {
     guard::is_outside_simulation().then(|| {
         driver::tell(Fact::HasChildren, "");
         guard::children::prepare()
@@ -77,7 +81,7 @@ unsafe fn spawn(sim: &mut Sim, request: &Request) -> i32 {
 
 impl Sim {
     /// Makes a `call` that starts a child, which must not inherit the simulator's hold on this thread. `id` has the child's id
-    /// after a call that returns 0. It is null for `fork`, whose caller waits for the child's `exec`. `why` is the reason for a real child.
+    /// after a call that returns 0. It is null if the child cannot be delayed, as after `fork`, whose caller waits for the `exec`. `why` is the reason for a real child.
     ///
     /// # Safety
     /// `id` is null, or can be read after a `call` that returns 0.
@@ -159,12 +163,27 @@ wrap! {
         }
     }
 
+    // These two start their shell without the wrapper of `posix_spawn`.
+    fn system(sim, command: *const c_char) -> i32 {
+        sim.start_child(ptr::null(), "a shell was started through `system`", || system::real(command))
+    } else {
+        if let Some(_start) = guard_plain_children() { return system::real(command); }
+    }
+
+    fn popen(sim, command: *const c_char, mode: *const c_char) -> *mut libc::FILE {
+        let mut stream = ptr::null_mut();
+        sim.start_child(ptr::null(), "a shell was started through `popen`", || { stream = popen::real(command, mode); 0 });
+        stream
+    } else {
+        if let Some(_start) = guard_plain_children() { return popen::real(command, mode); }
+    }
+
     // std calls this after a `fork`.
     fn execvp(_sim, name: *const c_char, arguments: *const *const c_char) -> i32 where false => {
         -1
     } else {
         if !guard::allows_exec() { return -1; }
-        if let Some(built) = present_build(CStr::from_ptr(name), true, "".as_ref()) { return execvp::real(built.as_ptr(), arguments); }
+        if let Some(built) = present_build_after_fork(CStr::from_ptr(name)) { return execvp::real(built.as_ptr(), arguments); }
     }
 
     fn posix_spawn(

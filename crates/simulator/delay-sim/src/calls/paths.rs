@@ -1,16 +1,12 @@
 //! The functions on paths at which the simulator never switches threads. They have wrappers so that the guard (`real/guard/`) can refuse or redirect them.
 
-use super::{
-    children::{guard_children, guard_plain_children},
-    files,
-    syscalls::guarded_system_call,
-};
+use super::{files, syscalls::guarded_system_call};
 use crate::{
     machine::errno::{fail, set_errno},
     real::guard::{self, executables},
     turns::Sim,
 };
-use libc::{c_char, c_void};
+use libc::c_char;
 use std::{
     env,
     ffi::{CStr, CString, OsStr},
@@ -216,20 +212,5 @@ wrap! {
         temporary_stream()
     } else {
         if guard::is_outside_simulation() { return temporary_stream(); }
-    }
-
-    // These two start their shell without the wrapper of `posix_spawn`.
-    fn system(sim, command: *const c_char) -> i32 {
-        let _start = guard_children(sim);
-        system::real(command)
-    } else {
-        if let Some(_start) = guard_plain_children() { return system::real(command); }
-    }
-
-    fn popen(sim, command: *const c_char, mode: *const c_char) -> *mut c_void {
-        let _start = guard_children(sim);
-        popen::real(command, mode)
-    } else {
-        if let Some(_start) = guard_plain_children() { return popen::real(command, mode); }
     }
 }

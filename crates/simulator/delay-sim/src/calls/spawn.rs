@@ -7,7 +7,7 @@ use crate::{
     real::{
         guard::{
             self,
-            executables::{self, candidates, is_executable},
+            executables::{self, candidates, is_executable, present_build},
         },
         programs::{FileAction, Program, Programs, Resources},
         surroundings::{Strings, Surroundings, copy_strings, open_directory},
@@ -92,6 +92,9 @@ impl Request {
     /// As for [`Self::start`].
     unsafe fn find(&self, sim: &mut Sim, directory: &Path) -> Option<PathBuf> {
         let name = as_path(own_path(sim, self.path));
+        if let Some(built) = present_build(CStr::from_ptr(own_path(sim, self.path)), self.searches_path, directory) {
+            return Some(as_path(built.as_ptr()).to_owned());
+        }
         candidates(name, self.searches_path, directory).iter().find(|path| is_executable(path))?.canonicalize().ok()
     }
 

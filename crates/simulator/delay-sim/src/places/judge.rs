@@ -2,7 +2,7 @@
 
 pub(crate) use super::walk::Caller;
 use super::{
-    Place, Places, SETTING, TREE_EXTENSION, moved, permission,
+    Place, Places, SETTING, TREE_EXTENSION, moved, path_of, permission,
     view::{Extent, Node, Wanted},
     walk::Entry,
 };
@@ -148,6 +148,14 @@ impl Judge {
         names.any(|name| path.split(|byte| *byte == b'/').any(|part| part == name))
     }
 
+    /// Whether `path` begins in the directory of our builds, and is not one of the test's own files in `CARGO_TARGET_TMPDIR`.
+    pub(crate) fn is_in_build(&self, path: &[u8]) -> bool {
+        let rest =
+            path.strip_prefix(self.places.target.as_os_str().as_bytes()).and_then(|it| it.strip_prefix(b"/delay/"));
+        let has = |rest: &[u8], name: &[u8]| rest.split(|byte| *byte == b'/').any(|part| part == name);
+        rest.is_some_and(|rest| !has(rest, b"tmp") || has(rest, b".."))
+    }
+
     /// The entry that a call with this `access` uses, if that has a name.
     fn entry(&self, caller: Caller, (directory, path): (i32, &[u8]), access: Access) -> Result<Option<Entry>, i32> {
         if access.effect == Effect::Fills {
@@ -160,9 +168,14 @@ impl Judge {
     /// Judges a call of the test on a `path` from a `directory` descriptor, or on that descriptor if the path is empty.
     /// Returns the absolute path that the call has to use instead, if there is one.
     pub(crate) fn check(&self, (directory, path): (i32, &[u8]), access: Access) -> Result<Option<PathBuf>, Denial> {
-        let Some(mut entry) = self.entry(Caller::Test, (directory, path), access).map_err(Denial::Error)? else {
-            return Ok(None);
-        };
+        let entry = self.entry(Caller::Test, (directory, path), access);
+        if !access.creates
+            && matches!(entry, Err(libc::ENOENT) | Ok(Some(Entry { kind: None, .. })))
+            && self.is_in_build(path)
+        {
+            self.learn(&[Fact::MissesBuildPath], &path_of(path));
+        }
+        let Some(mut entry) = entry.map_err(Denial::Error)? else { return Ok(None) };
         if access.effect == Effect::Lists && matches!(self.places.view.nodes.get(&entry.path), Some(Node::Sparse(_))) {
             return Err(Denial::NeedsCopy(Wanted { path: entry.path, extent: Extent::Listing }));
         }
@@ -185,8 +198,7 @@ impl Judge {
     pub(crate) fn check_child(&self, thread: u32, name: (i32, &[u8]), access: Access) -> Result<(), Denial> {
         if access.effect == Effect::Executes {
             let is_output = |entry: &Entry| self.places.view.source(&entry.path) != entry.path;
-            let entry = self.may_be_output(name.1).then(|| self.entry(Caller::Starter(thread), name, access));
-            let output = entry.and_then(Result::ok).flatten().filter(is_output);
+            let output = self.entry(Caller::Starter(thread), name, access).ok().flatten().filter(is_output);
             return output.map_or(Ok(()), |it| Err(Denial::NeedsBuildPaths(it.path)));
         }
         let entry = self.entry(Caller::Child(thread), name, access).map_err(Denial::Error)?;

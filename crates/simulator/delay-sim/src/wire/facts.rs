@@ -162,9 +162,13 @@ named! {
         /// The execution has changed a file that other executions can see, or has bound a Unix socket. So two cannot run at once.
         SharesFiles = "shares-files",
         /// The execution has changed a disposable path or the released target directory, and later executions see that change.
+        /// The text is the first such path.
         LeavesFiles = "leaves-files",
         /// The execution has changed the private view of the files. The text is the first path that it has changed.
         ChangesView = "changes-view",
+        /// The test has looked for a missing file in our build directory, to which paths such as `CARGO_BIN_EXE_*` lead. The text is
+        /// the first such path.
+        MissesBuildPath = "misses-build-path",
         /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
         /// numbers of the files that the process has in use, separated by spaces.
         KeepsStart = "keeps-start",

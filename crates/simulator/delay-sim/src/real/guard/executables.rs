@@ -56,15 +56,6 @@ pub(crate) fn is_executable(path: &Path) -> bool {
 /// those of [`candidates`].
 pub(crate) fn present_build(name: &CStr, searches_path: bool, directory: &Path) -> Option<CString> {
     let judge = judge()?;
-    // The child of a `fork` gets here too, and should allocate only if it must. A search of `PATH` may pass through a missing directory.
-    let in_path = || {
-        // SAFETY: the result is null or a C string, which is not kept.
-        let path = unsafe { libc::getenv(c"PATH".as_ptr()).as_ref().map(|it| CStr::from_ptr(it)) };
-        path.is_some_and(|path| path.to_bytes().split(|byte| *byte == b':').any(|place| judge.may_be_output(place)))
-    };
-    if !(judge.may_be_output(name.to_bytes()) || searches_path && in_path()) {
-        return None;
-    }
     exempt(|| {
         let all = candidates(OsStr::from_bytes(name.to_bytes()).as_ref(), searches_path, directory);
         let mut visible = all.iter().filter_map(|path| judge.canonical(path.as_os_str().as_bytes())?.ok());
@@ -72,4 +63,10 @@ pub(crate) fn present_build(name: &CStr, searches_path: bool, directory: &Path) 
         let built = Some(judge.places.view.source(&path)).filter(|built| *built != path)?;
         CString::new(built.as_os_str().as_bytes()).ok()
     })
+}
+
+/// The same for the child of a `fork`. Another thread may have held the lock of the heap, so this allocates only for the name of an
+/// output. The supervisor stops a child that reaches an output by another name.
+pub(crate) fn present_build_after_fork(name: &CStr) -> Option<CString> {
+    judge().filter(|judge| judge.may_be_output(name.to_bytes())).and_then(|_| present_build(name, true, "".as_ref()))
 }

@@ -193,7 +193,7 @@ impl Guard {
         let access = operand.access;
         let is_reading = !access.may_change();
         if path.is_empty() && (operand.directory == libc::AT_FDCWD || is_reading && access.effect != Effect::Lists)
-            || is_reading && !self.judge.may_redirect(path)
+            || is_reading && !self.judge.may_redirect(path) && !self.judge.is_in_build(path)
         {
             return Ok(());
         }
