@@ -1,10 +1,11 @@
 //! The default schedule does not pass. That is the test's fault only if another passes, or if it also fails outside the simulator.
 //!
 //! In all other cases the cause may be something that is not simulated. A test that starts a `Node` cannot run outside
-//! the simulator, so its failure counts. A failure outside does not count where tokio was updated for the run.
+//! the simulator, so its failure counts. A failure outside does not count where tokio was updated for the run, or where the
+//! protection of the user's files may have caused it.
 
 use super::{
-    plain_run::{HANGS_AFTER, Plain},
+    plain_run::{HANGS_AFTER, Plain, PlainRun},
     real_children::NeedsRealChildren,
     session::{Ended, Session},
 };
@@ -65,9 +66,8 @@ fn describe(plain: &Plain, first: &Execution) -> String {
         Plain::OutOfMemory(why) if first.outcome == Outcome::Unknown(why.clone()) => {
             "the same happens outside the simulator".to_owned()
         }
-        Plain::OutOfMemory(why) => format!("outside the simulator {why}"),
+        Plain::OutOfMemory(why) | Plain::Stopped(why) => format!("outside the simulator {why}"),
         Plain::Refused(address) => refusal(address),
-        Plain::Stopped(why) => format!("outside the simulator {why}"),
         Plain::GoesOn(patience) => format!("outside the simulator it does not end within {patience:.0?}"),
     }
 }
@@ -190,18 +190,8 @@ impl Session {
         }
         let hangs_too = matches!(plain, Plain::GoesOn(_)) && !self.driver.runner.is_interrupted() && is_stuck(first);
         let fails_too = *plain == Plain::Fails || hangs_too;
-        if let Some(doubt) = run.doubt(first).filter(|_| fails_too) {
-            let title = if is_finding { format!(" ({})", self.title(default)?) } else { String::new() };
-            return Ok(
-                self.inconclusive(&format!("not explored: no simulated schedule passes{title}; {plainly}, {doubt}"))
-            );
-        }
-        if let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| fails_too && first.has(Fact::HasRuntime)) {
-            // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
-            let title = self.title(default)?;
-            return Ok(self.inconclusive(&format!(
-                "not explored: with the updated tokio {plainly} ({title})\n  `cargo test` shows whether it passes with the locked {version}"
-            )));
+        if fails_too && let Some(doubt) = self.doubt_about_failure(default, first, &run)? {
+            return Ok(self.inconclusive(&format!("not explored: {doubt}")));
         }
         let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
             _ if is_finding && fails_too => {
@@ -218,6 +208,28 @@ impl Session {
             (_, None) => format!("no simulated schedule passes ({})", self.title(default)?),
         };
         self.conclude_triage(default, first, longer.clone(), plain, &format!("not explored: {why}; {plainly}"))
+    }
+
+    /// Why the test may pass under `cargo test`, although neither its `first` execution nor its plain `run` has passed.
+    fn doubt_about_failure(
+        &mut self,
+        default: &Schedule,
+        first: &Execution,
+        run: &PlainRun,
+    ) -> io::Result<Option<String>> {
+        let plainly = describe(&run.end, first);
+        if let Some(doubt) = run.doubt(first) {
+            let title = if first.failure().is_some() { format!(" ({})", self.title(default)?) } else { String::new() };
+            return Ok(Some(format!("no simulated schedule passes{title}; {plainly}, {doubt}")));
+        }
+        // The binary is all that we have, so nothing shows that it fails with the tokio that its authors use.
+        let Some(version) = self.job.replaced_tokio.as_ref().filter(|_| first.has(Fact::HasRuntime)) else {
+            return Ok(None);
+        };
+        let title = self.title(default)?;
+        Ok(Some(format!(
+            "with the updated tokio {plainly} ({title})\n  `cargo test` shows whether it passes with the locked {version}"
+        )))
     }
 
     /// The result of a test that has no finding, although its `first` execution has not passed. `longer` is a repetition with more time.
