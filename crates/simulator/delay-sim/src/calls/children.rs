@@ -101,7 +101,7 @@ impl Sim {
             self.scheduler.clock.pass(time);
         }
         self.outside.child_start = Some(Mark::new(self.scheduler.clock.now()));
-        let (test, result) = (libc::getpid(), processors::on_all(call));
+        let (test, result) = (libc::getpid(), processors::on_all(|| guard::slow_child::start(is_delayed, call)));
         if libc::getpid() != test {
             self.leave_for_good();
             // The supervisor of child processes judges its calls.

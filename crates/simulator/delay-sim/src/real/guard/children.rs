@@ -8,7 +8,7 @@
 //! The supervisor runs beside the simulation. It opens no descriptor and never calls `malloc`, so the program's descriptors and
 //! addresses do not depend on its timing.
 
-use super::{deny, exempt, exempt_thread, judge, landlock};
+use super::{deny, exempt, exempt_thread, judge, landlock, slow_child};
 use crate::{
     machine::errno::{errno, set_errno},
     places::{
@@ -23,7 +23,7 @@ use std::{
     env, io, mem, ptr,
     sync::{
         Mutex, MutexGuard, OnceLock, PoisonError,
-        atomic::{AtomicU64, Ordering::SeqCst},
+        atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
     },
 };
 
@@ -74,6 +74,9 @@ struct Supervisor {
     /// Counts up before and after each call, so it is odd while a call is being judged.
     progress: AtomicU64,
 }
+
+/// True if a signal waits until the call that is being judged has returned.
+static DEFERS_SIGNALS: AtomicBool = AtomicBool::new(false);
 
 static SUPERVISORS: Mutex<Vec<&Supervisor>> = Mutex::new(Vec::new());
 
@@ -195,7 +198,7 @@ fn install_filter() -> io::Result<i32> {
     unsafe { libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_usize, 0_usize, 0_usize, 0_usize) };
     // The optional flag keeps a signal from interrupting a call that is being judged. It needs Linux 5.19.
     let flags = FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW;
-    install(flags | FLAG_WAIT_KILLABLE_RECV).or_else(|_| install(flags))
+    install(flags | FLAG_WAIT_KILLABLE_RECV).inspect(|_| DEFERS_SIGNALS.store(true, SeqCst)).or_else(|_| install(flags))
 }
 
 /// Whether a call waits at the `listener` within this many `milliseconds`. A negative number stands for no limit.
@@ -242,9 +245,12 @@ impl Supervisor {
                         unsafe { libc::_exit(0) }
                     }
                 };
-                let response = Response { id: call.id, value: 0, error, flags };
+                let (response, is_stopped) = (Response { id: call.id, value: 0, error, flags }, call.stop_slow_child());
                 // SAFETY: the call reads one response.
                 unsafe { libc::ioctl(listener, IOCTL_SEND, &raw const response) };
+                if is_stopped {
+                    slow_child::await_start(call.thread);
+                }
             }
             self.progress.fetch_add(1, SeqCst);
         }
@@ -282,6 +288,14 @@ impl Notification {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether this call starts a child that the schedule delays, and has stopped that child.
+    fn stop_slow_child(&self) -> bool {
+        let read = |address, length| self.read(address, length).ok();
+        c_long::from(self.number) == libc::SYS_execve
+            && DEFERS_SIGNALS.load(SeqCst)
+            && self.read_string(self.arguments[0]).is_ok_and(|path| slow_child::stop(self.thread, &path, read))
     }
 
     fn read(&self, address: usize, length: usize) -> Result<Vec<u8>, Denial> {

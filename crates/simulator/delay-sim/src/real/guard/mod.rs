@@ -8,6 +8,7 @@
 pub(crate) mod children;
 pub(crate) mod executables;
 mod landlock;
+pub(crate) mod slow_child;
 
 use super::{driver, outside};
 use crate::{
