@@ -25,7 +25,7 @@ use crate::{
         snapshot::{self, KernelState, Snapshot},
     },
     procfs,
-    real::{guard, outside::children},
+    real::{descendants, guard},
     wire::Reply,
 };
 use libc::c_void;
@@ -97,7 +97,7 @@ impl Server {
     /// The caller is the main thread, before `main`. It returns many times, so the caller must own nothing outside its process's
     /// memory that an execution releases.
     pub(super) unsafe fn serve(&'static self) {
-        children::adopt_orphans();
+        descendants::adopt_orphans();
         if !context::is_supported() || has_foreign_thread() {
             return self.fork_runners(false);
         }
@@ -150,7 +150,7 @@ impl Server {
                 _ => {}
             }
             let status = watch::runner(runner, self.board, is_start);
-            children::kill_all();
+            descendants::kill_all();
             if !is_start {
                 self.board.set_has_start(false);
             }

@@ -34,14 +34,7 @@ use crate::{
         gates::Gate,
     },
     memory::Memory,
-    real::{
-        driver,
-        epochs::Epochs,
-        files::Files,
-        output::Output,
-        outside::{Outside, children},
-        programs::Programs,
-    },
+    real::{descendants, driver, epochs::Epochs, files::Files, output::Output, outside::Outside, programs::Programs},
     scheduler::{Scheduler, ShortTurn},
     wire::{End, Fact},
 };
@@ -220,7 +213,7 @@ impl Sim {
 
     /// Answers the request, because the program exits or dies.
     pub(crate) fn answer(&mut self) {
-        if self.outside.has_started_child && children::exist() {
+        if self.outside.has_started_child && descendants::exist() {
             self.scheduler.facts.learn(Fact::HasLastingChild, "");
         }
         self.outside.send_last_requests(self.scheduler, self.devices);

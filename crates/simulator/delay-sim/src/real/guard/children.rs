@@ -16,7 +16,7 @@ use crate::{
         judge::{Denial, Judge},
         signatures::{self, Arguments, Name, Signature, WRITING_FLAGS, socket_path},
     },
-    real::outside::children::adopt_orphans,
+    real::descendants::adopt_orphans,
 };
 use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W, c_long, c_void, sock_filter};
 use std::{

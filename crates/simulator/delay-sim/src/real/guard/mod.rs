@@ -10,7 +10,7 @@ pub(crate) mod executables;
 mod landlock;
 pub(crate) mod slow_child;
 
-use super::{driver, outside};
+use super::{descendants, driver};
 use crate::{
     machine::{
         errno::{errno, set_errno},
@@ -51,7 +51,7 @@ thread_local! {
 
 /// Guards this process from now on. `is_simulated` is false in a run outside the simulation.
 pub(crate) fn install(places: Places, is_simulated: bool) -> io::Result<()> {
-    let judge = Judge::new(places, outside::children::exist, driver::tell);
+    let judge = Judge::new(places, descendants::exist, driver::tell);
     if !judge.is_all_disposable() {
         landlock::confine(&judge.places)?;
     }
