@@ -36,7 +36,8 @@ pub(super) const HANGS_AFTER: Duration = Duration::from_secs(5);
 
 const POLL: Duration = Duration::from_millis(5);
 
-/// The facts that make the files differ from those of `cargo test`, each with the words before and after its path.
+/// The facts which show that the test has seen other files than under `cargo test`. Each fact names a path, and comes with the words
+/// that the result prints before and after that path.
 const DOUBTS: [(Fact, &str, &str); 3] = [
     (Fact::ChangesView, "its change to", "went to a private view of the files"),
     (Fact::LeavesFiles, "earlier schedules have left", "behind"),
@@ -120,7 +121,8 @@ impl Session {
         let end = self.await_plain_run(command.spawn()?, patience, &printed)?;
         let last_reply = format!("\n{}\n", Reply::Exit(0));
         let execution = Execution::read(&mut BufReader::new(File::open(replies)?.chain(last_reply.as_bytes())))?;
-        let execution = Execution { output: fs::read(output)?, ..execution.unwrap_or_default() };
+        let execution = Execution { output: fs::read(&output)?, ..execution.unwrap_or_default() };
+        fs::remove_file(output)?;
         Ok(PlainRun { end: fs::read_to_string(refusal).map_or(end, Plain::Refused), execution })
     }
 

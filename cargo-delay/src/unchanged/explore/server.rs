@@ -82,7 +82,7 @@ pub(super) fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
     }
     command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
-    // After a failure, proptest and insta would save files. Those would be lost with the view, and would make the view a suspect.
+    // After a failure, proptest and insta would save files. A test that fails after it has changed the view is `OPEN`, and not a `FAIL`.
     command.env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1").env("INSTA_UPDATE", "no");
     command
 }

@@ -30,7 +30,7 @@ const SAMPLES_IF_ENDLESS: u64 = 4;
 const PLAIN_TIME: Duration = Duration::from_mins(1);
 const SLEEPS_MAX: Duration = Duration::from_mins(5);
 
-const DISPOSABLE_PATHS: &str = "run it with `cargo test`, or list the path there if it does no harm to leave that half written (see \"Your files\" in the guide)";
+const DISPOSABLE_PATHS: &str = "run it with `cargo test`, or add to `disposable-paths` only files that may be lost or left half written (see \"Your files\" in the guide)";
 
 /// What a test can notice of the simulator. The likeliest causes of a failure come first.
 const DIFFERENCES: [(Fact, &str); 9] = [

@@ -34,3 +34,18 @@ impl TryFrom<PathBuf> for DisposablePath {
         }
     }
 }
+
+/// Whether a `message` shows an error that Landlock returns for a change outside the writable paths. `disposable-paths` may then be the
+/// remedy. The errors are `EACCES`, and `EXDEV` for a refused rename or link, as std and the C library word them.
+pub fn shows_refused_change(message: &str) -> bool {
+    const ERRORS: [&str; 6] = [
+        "permissiondenied",
+        "permission denied",
+        "os error 13)",
+        "crossesdevices",
+        "cross-device link",
+        "os error 18)",
+    ];
+    let message = message.to_lowercase();
+    ERRORS.iter().any(|error| message.contains(error))
+}

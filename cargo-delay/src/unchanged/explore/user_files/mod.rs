@@ -13,6 +13,7 @@ mod view;
 use super::sharing::{Mode, lock_file, wait_for_lock};
 use crate::{suite::job::Job, unchanged::build::fast};
 use delay_driver::execution::Execution;
+use delay_formats::settings_file::shows_refused_change;
 use delay_sim::{
     places::{
         Places, SETTING, decode_path, moved,
@@ -32,9 +33,6 @@ use view::PrivateView;
 
 /// The temporary directories that all programs use, beside `$XDG_RUNTIME_DIR`.
 const SHARED_DIRECTORIES: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
-
-/// What the messages of a call that Landlock has refused contain. A refused rename looks like one between two file systems.
-const PERMISSION_ERRORS: [&str; 4] = ["PermissionDenied", "Permission denied", "CrossesDevices", "cross-device link"];
 
 /// What to do after an execution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -63,12 +61,9 @@ pub(super) fn take_turn(job: &Job, on_wait: &dyn Fn() -> io::Result<()>) -> io::
     wait_for_lock(&file, Mode::Exclusive, on_wait).map(|()| file)
 }
 
-/// A remark on a failure that has printed this `output`, if that shows an error with which the kernel refuses a call for us.
+/// A note for the report of a failure, if the test's `output` shows an error that Landlock may have caused.
 pub(super) fn permission_note(output: &[u8]) -> Option<String> {
-    let output = String::from_utf8_lossy(output);
-    PERMISSION_ERRORS
-        .iter()
-        .any(|error| output.contains(error))
+    shows_refused_change(&String::from_utf8_lossy(output))
         .then(|| format!("delay may have refused a call that would change a file outside TMPDIR and the {SETTING}"))
 }
 
@@ -78,7 +73,8 @@ fn canonical(path: &Path) -> PathBuf {
     path.ancestors().find_map(with_existing).unwrap_or_else(|| path.to_owned())
 }
 
-/// The map of [`View::outputs`]. Where `cargo test` has not made the directory of an executable, ours stands in for that directory.
+/// Maps the path that each file of the build has under `cargo test` to the file that we have built. If a directory on that path does
+/// not exist, maps that whole directory instead.
 fn outputs(job: &Job) -> BTreeMap<PathBuf, PathBuf> {
     let output = |built: &Path, root: &Path| {
         let cargos = moved(built, &canonical(&job.outputs.built), &canonical(root))?;

@@ -17,7 +17,6 @@ use crate::{
         snapshot,
     },
     real::{
-        driver,
         guard::{
             self,
             children::Start,
@@ -51,7 +50,7 @@ fn guard_children(sim: &mut Sim) -> Start {
 /// The same in a run outside the simulation. Does nothing for any other call that is not simulated.
 fn guard_plain_children() -> Option<Start> {
     guard::is_outside_simulation().then(|| {
-        driver::tell(Fact::HasChildren, "");
+        guard::learn(Fact::HasChildren);
         guard::children::prepare()
     })
 }

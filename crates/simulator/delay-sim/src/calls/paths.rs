@@ -5,6 +5,7 @@ use crate::{
     machine::errno::{fail, set_errno},
     real::guard::{self, executables},
     turns::Sim,
+    wire::Fact,
 };
 use libc::c_char;
 use std::{
@@ -100,7 +101,7 @@ pub(super) unsafe fn is_own_link(path: *const c_char) -> bool {
 
 /// The path of the running executable. `program` is that path, unless the test itself is running.
 fn own_executable(program: Option<&CStr>) -> Option<&CStr> {
-    executables::note_reading();
+    guard::learn(Fact::ReadsOwnPath);
     program.or(executables::test_path())
 }
 

@@ -71,9 +71,9 @@ pub(crate) enum Denial {
     /// The kernel would fail the call with this error number.
     Error(i32),
     NeedsCopy(Wanted),
-    /// The test can go on only once this directory is released.
+    /// A real child needs real files in this directory, so cargo-delay has to release the directory and start the test anew.
     NeedsRelease(PathBuf),
-    /// A real child would execute this path of `cargo test`, where only the view has the present build.
+    /// A real child would execute this path, such as `target/debug/NAME`. It cannot see the view, so it would miss the present build.
     NeedsBuildPaths(PathBuf),
     /// Exploring the test would endanger the user's files. The text is the reason for the `OPEN` result.
     Unsafe(String),
@@ -82,12 +82,13 @@ pub(crate) enum Denial {
 /// What one execution has done so far.
 #[derive(Default)]
 struct Progress {
-    /// A path that has changed in the view. One whose directory cannot be released takes precedence.
+    /// A path that the test has changed in the view, and the directory whose release would make that change real, if there is one.
+    /// A change without such a directory replaces one that has it, because no release could then help a child process.
     change: Option<(PathBuf, Option<PathBuf>)>,
     /// How many threads are starting a real child at this moment.
     starts: usize,
     has_started_child: bool,
-    /// The facts that have been told.
+    /// The facts that have been reported to cargo-delay.
     told: Vec<Fact>,
 }
 
@@ -126,8 +127,8 @@ impl Judge {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Tells each of these `facts` once, with the `path` that has caused it.
-    fn learn(&self, facts: &[Fact], path: &Path) {
+    /// Reports each of these `facts` to cargo-delay, unless this execution has reported it already. `path` becomes the text of the fact.
+    pub(crate) fn learn(&self, facts: &[Fact], path: &Path) {
         for fact in facts {
             if !self.progress().told.contains(fact) {
                 self.progress().told.push(*fact);
@@ -211,7 +212,8 @@ impl Judge {
         Err(self.releasable(&path).map_or_else(|| self.refusal("a child process", &path), Denial::NeedsRelease))
     }
 
-    /// Whether a system call of one of the test's own threads may be made. A call that has passed [`Self::check`] always may.
+    /// Whether the supervisor lets a system call of the test's own `thread` through. This catches calls that have bypassed the wrappers
+    /// of libc, such as those in assembly. A call that [`Self::check`] has allowed or redirected changes no protected file, and passes.
     pub(crate) fn allows_system_call(&self, thread: u32, name: (i32, &[u8]), access: Access) -> bool {
         let entry = self.entry(Caller::Child(thread), name, access).ok().flatten();
         entry.is_none_or(|entry| access.extent(&entry).is_none() || self.allows_real_change(&entry, access.effect))
@@ -222,7 +224,7 @@ impl Judge {
         let has_other_names = || entry.real.metadata().is_ok_and(|it| it.nlink() > 1);
         let facts: &[Fact] = match self.places.of(&entry.path) {
             Place::Temporary => &[],
-            // Another name of the file may be one of the user's.
+            // The file may be a hard link to one of the user's files, which a write would change too.
             Place::Disposable if effect == Effect::Writes && !self.is_all_disposable() && has_other_names() => {
                 return false;
             }
@@ -345,7 +347,12 @@ impl Judge {
     }
 
     fn refusal(&self, subject: &str, path: &Path) -> Denial {
-        Denial::Unsafe(format!("{subject} would change {}, which is not among the {SETTING}", self.places.shown(path)))
+        let reason = if self.places.of(path) == Place::Disposable {
+            "which has another hard link that may be one of your files".to_owned()
+        } else {
+            format!("which is not among the {SETTING}")
+        };
+        Denial::Unsafe(format!("{subject} would change {}, {reason}", self.places.shown(path)))
     }
 
     /// The denial for a change of the view that a real child would miss.

@@ -45,7 +45,7 @@ pub const REPLIES_EXTENSION: &str = "replies";
 /// A record with this extension stands for all that is below its path too, because the test has moved a directory there.
 pub const TREE_EXTENSION: &str = "tree";
 
-/// The directories whose files belong to the kernel.
+/// The kernel's pseudo file systems. They hold none of the user's data, so writes there are not redirected.
 pub(crate) const KERNEL_DIRECTORIES: [&str; 2] = ["/proc", "/sys"];
 
 /// Who a path belongs to.

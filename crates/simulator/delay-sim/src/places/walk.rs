@@ -1,4 +1,5 @@
-//! Resolves a path as the kernel does, but in the view.
+//! Resolves a path as the kernel does, but among the files that the test sees: the private copies of the view (`view.rs`) where there
+//! are any, and the real files elsewhere.
 //!
 //! Symbolic links and `..` are resolved here and not by the kernel, so neither can lead from the view to a file of the user's.
 

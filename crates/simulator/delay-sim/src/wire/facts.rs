@@ -166,8 +166,8 @@ named! {
         LeavesFiles = "leaves-files",
         /// The execution has changed the private view of the files. The text is the first path that it has changed.
         ChangesView = "changes-view",
-        /// The test has looked for a missing file in our build directory, to which paths such as `CARGO_BIN_EXE_*` lead. The text is
-        /// the first such path.
+        /// The test has looked for a file below `target/delay`, and has not found it. The test may have derived that path from
+        /// `CARGO_BIN_EXE_*`, which lies deeper than under `cargo test`. The text is the first such path.
         MissesBuildPath = "misses-build-path",
         /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
         /// numbers of the files that the process has in use, separated by spaces.

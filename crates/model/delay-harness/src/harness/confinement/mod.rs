@@ -7,13 +7,9 @@
 #[cfg_attr(all(target_os = "linux", not(delay_portable)), path = "linux/mod.rs")]
 mod platform;
 
-use delay_formats::{trace::TestName, verdict::Violation};
+use delay_formats::{settings_file::shows_refused_change, trace::TestName, verdict::Violation};
 pub(super) use platform::Confinement;
 use std::path::Path;
-
-/// How std and the C library word `EACCES`, and `EXDEV`, with which Landlock can refuse a rename or a link.
-const REFUSALS: [&str; 6] =
-    ["permissiondenied", "permission denied", "os error 13)", "crossesdevices", "cross-device link", "os error 18)"];
 
 /// The test that is to be confined.
 #[cfg_attr(not(all(target_os = "linux", not(delay_portable))), expect(dead_code, reason = "no test is confined"))]
@@ -29,6 +25,5 @@ pub(super) struct Confined<'a> {
 
 /// Whether the message of a failure shows an error that the confinement may have caused.
 pub(super) fn may_have_caused(violation: &Violation) -> bool {
-    let message = violation.to_string().to_lowercase();
-    REFUSALS.iter().any(|refusal| message.contains(refusal))
+    shows_refused_change(&violation.to_string())
 }

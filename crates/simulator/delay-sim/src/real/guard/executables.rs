@@ -1,7 +1,6 @@
 //! Lets a test find the executables of the present build at the paths that they have under `cargo test`.
 
 use super::{exempt, judge};
-use crate::{real::driver, wire::Fact};
 use std::{
     env,
     ffi::{CStr, CString, OsStr},
@@ -25,11 +24,6 @@ pub(super) fn remember_test() {
 /// The path that `current_exe` returns in the test.
 pub(crate) fn test_path() -> Option<&'static CStr> {
     TEST_PATH.get().map(CString::as_c_str)
-}
-
-/// Notes that the test or one of its programs has asked for its own path.
-pub(crate) fn note_reading() {
-    driver::tell(Fact::ReadsOwnPath, "");
 }
 
 /// The path that `current_exe` returns in the executable at a canonical `real` path.

@@ -21,7 +21,7 @@ use crate::{
         judge::{Denial, Effect, Judge},
         signatures::{Arguments, Name, Operand, Signature, socket_path},
     },
-    wire::{End, Reply},
+    wire::{End, Fact, Reply},
 };
 use std::{
     cell::Cell,
@@ -72,6 +72,11 @@ pub(crate) fn begin() {
 
 fn judge() -> Option<&'static Judge> {
     GUARD.get().map(|guard| &guard.judge)
+}
+
+/// Reports a `fact` to cargo-delay, once in each execution.
+pub(crate) fn learn(fact: Fact) {
+    judge().inspect(|judge| judge.learn(&[fact], "".as_ref()));
 }
 
 /// Whether the present call is the test's, in a run outside the simulation.

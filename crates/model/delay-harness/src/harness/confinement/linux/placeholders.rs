@@ -1,4 +1,4 @@
-//! Creates the disposable paths that do not exist yet, because Landlock's rules name existing files.
+//! Creates the disposable paths that do not exist yet, because Landlock can only allow writes to a path that exists.
 //!
 //! Tests that run side by side can share a placeholder, so a list in the target directory names those that were created. Each test holds a
 //! shared lock on the list. The last one to end removes the placeholders that are still empty, also those of a run that was killed.
@@ -41,7 +41,8 @@ impl Placeholders {
         Ok(Self { list })
     }
 
-    /// A name with an extension becomes a file, unless a slash follows it. Any other becomes a directory.
+    /// Creates a missing disposable `path`. The setting does not say whether that is a file, so `data.db` becomes an empty file, while
+    /// `cache` and `data.d/` become directories.
     fn create(&self, path: &Path) -> Result<(), String> {
         let create = || {
             for missing in path.ancestors().take_while(|path| path.symlink_metadata().is_err()) {
