@@ -63,7 +63,7 @@
 //! - Random numbers, files, sockets and child processes use only functions of libc that the simulator replaces. Used by:
 //!   `crates/simulator/delay-sim/src/calls/`. Check: `hash_orders_and_clocks_replay`, `careful_code_survives_power_cuts`, `faults_reach_sockets_and_files`;
 //!   none notices a new function as such.
-//! - A panic prints `panicked at` and its place. Used by: `crates/simulator/delay-sim/src/real/output.rs`, `crates/simulator/delay-driver/src/execution.rs`. Check:
+//! - A panic prints `panicked at` and its place. Used by: `crates/simulator/delay-sim/src/real/output.rs`, `crates/simulator/delay-driver/src/execution/mod.rs`. Check:
 //!   `each_panic_has_its_own_task_and_line`.
 //! - libtest has a function with `test_main` in its name. Used by: `suite/discover.rs`. Check: run-time: a note that the binary is left
 //!   out.

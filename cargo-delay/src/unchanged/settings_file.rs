@@ -13,7 +13,7 @@ use crate::{
     suite::{discover::Test, filter::is_in},
 };
 use delay_driver::{
-    accepted::{OPERATIONS, PAIR_SEPARATOR},
+    driver::accepted::{OPERATIONS, PAIR_SEPARATOR},
     risk::Risk,
 };
 pub(super) use delay_formats::settings_file::FILE;

@@ -1,7 +1,7 @@
 //! Suggests the attribute under which a failure of a race would be the documented behaviour of an operation.
 
-use delay_driver::{
-    execution::{Execution, Failure},
+use delay_driver::execution::{
+    Execution, Failure,
     mismatch::{Severity, is_failure, operation_of},
 };
 use delay_sim::{

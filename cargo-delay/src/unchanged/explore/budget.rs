@@ -1,7 +1,7 @@
 //! Settles the limits of a single unchanged test: by flag, then `DELAY_*` variable, then settings file, then default.
 
 use crate::suite::job::Job;
-use delay_driver::budget::Budget;
+use delay_driver::driver::budget::Budget;
 use delay_formats::{
     overrides::variable,
     protocol::{ErrorKind, Overrides, Terms},

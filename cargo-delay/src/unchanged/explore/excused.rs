@@ -1,7 +1,7 @@
 //! Names the schedules that neither pass nor count as failures, and saves traces of those.
 
 use super::session::Session;
-use delay_driver::{driver::Runner as _, excuse::ExcusedFailure};
+use delay_driver::driver::{Runner as _, excuse::ExcusedFailure};
 use delay_formats::{
     numbers::count,
     protocol::{Event, SetAside},

@@ -10,13 +10,15 @@ use super::{
 };
 use crate::unchanged::settings_file;
 use delay_driver::{
-    contrast::Contrast,
     driver::{Divergence, Runner as _},
     execution::Execution,
-    minimise::{Finding, Unconfirmed, confirm},
-    neighbour::Neighbour,
     races::{pair_key, pair_name},
     risk::Risk,
+    search::{
+        contrast::Contrast,
+        minimise::{Finding, Unconfirmed, confirm},
+        neighbour::Neighbour,
+    },
 };
 use delay_formats::{
     numbers::count,

@@ -7,7 +7,7 @@ use super::{
 };
 use delay_driver::{
     execution::Execution,
-    incident::{Incident, Missing, Staged},
+    pins::{Incident, Missing, Staged},
 };
 use delay_formats::{protocol::PinState, trace::Trace};
 use delay_sim::wire::{Deviation, MAIN, Pace, Switch, TEST_HOST};

@@ -144,7 +144,7 @@ impl Lookahead {
 #[cfg(unix)]
 mod tests {
     use super::*;
-    use delay_driver::budget::Budget;
+    use delay_driver::driver::budget::Budget;
     use delay_sim::wire::Settings;
 
     /// Answers with the seed as its number of steps, and runs out of time for the seed 100.

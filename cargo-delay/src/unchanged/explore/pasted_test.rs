@@ -1,6 +1,6 @@
 //! Writes a failing scenario of a list of operations as a test of its own.
 
-use delay_driver::mismatch::operation_of;
+use delay_driver::execution::mismatch::operation_of;
 use delay_sim::{
     scenario::{Callable, Form, MAY_FAIL, Role, Scenario},
     wire::Schedule,

@@ -2,7 +2,7 @@
 
 use super::session::Session;
 use delay_binaries::code_map::crate_of;
-use delay_driver::{execution::Execution, random_incidents};
+use delay_driver::{execution::Execution, search::random_incidents};
 use delay_sim::wire::{Addresses, Fact};
 use std::{collections::BTreeMap, io};
 

@@ -1,6 +1,6 @@
 //! Reads from the trace of an unchanged test what a pin has to repeat: its delays and faults, its racing calls and its messages.
 
-use delay_driver::incident::{Incident, Message};
+use delay_driver::pins::{Incident, Message};
 use delay_formats::{
     event::{Event, Verb},
     trace::{self, Trace},

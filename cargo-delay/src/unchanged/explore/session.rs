@@ -4,8 +4,7 @@ use super::{budget, lazy_names::LazyNames, server::Server, story::Story};
 use crate::suite::job::Job;
 use delay_binaries::names::Names;
 use delay_driver::{
-    accepted::Accepted,
-    driver::{Driver, Runner as _},
+    driver::{Driver, Runner as _, accepted::Accepted},
     execution::Execution,
 };
 use delay_formats::{

@@ -8,8 +8,8 @@ use super::{
 };
 use delay_driver::{
     execution::{Execution, Outcome},
-    incident::Staged,
-    minimise::Finding,
+    pins::Staged,
+    search::minimise::Finding,
 };
 use delay_formats::{
     event,

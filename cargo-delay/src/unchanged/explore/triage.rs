@@ -10,13 +10,9 @@ use super::{
     session::{Ended, Session},
 };
 use delay_driver::{
-    driver::Runner as _,
+    driver::{Runner as _, outside::refusal, shares::Work},
     execution::{Execution, Failure, Outcome},
-    minimise::confirm,
-    outside::refusal,
-    search::find_execution,
-    shares::Work,
-    strategies::Sampler,
+    search::{find_execution, minimise::confirm, strategies::Sampler},
 };
 use delay_formats::protocol::Event;
 use delay_sim::wire::{End, Fact, IDLE_STEPS, Pace, Schedule};

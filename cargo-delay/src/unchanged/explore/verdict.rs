@@ -6,13 +6,13 @@ use super::{
 };
 use crate::unchanged::settings_file::FILE;
 use delay_driver::{
-    alone,
     driver::Runner as _,
     execution::Execution,
-    minimise::Finding,
     phases,
+    phases::alone,
+    result::statement::Statement,
     risk::Risk,
-    statement::Statement,
+    search::minimise::Finding,
     survey::{Stop, Survey},
 };
 use delay_formats::protocol::{Event, Verdict};

@@ -4,7 +4,7 @@ use crate::support::{
     simulator::Simulator,
     unchanged::{SERVICE, explore},
 };
-use delay_driver::budget::Budget;
+use delay_driver::driver::budget::Budget;
 use delay_sim::wire::{Draw, Fact, Reply, Sample, Schedule};
 use std::time::Duration;
 

@@ -5,7 +5,7 @@ use crate::support::{
     simulator::Simulator,
     unchanged::package_depending,
 };
-use delay_driver::budget::Budget;
+use delay_driver::driver::budget::Budget;
 use delay_sim::wire::{Draw, Fact, Limits, REVISION, Reply, Sample, Schedule};
 use regex_lite::Regex;
 use std::{collections::BTreeSet, fs, os::unix::fs::MetadataExt as _, path::Path, time::Duration};

@@ -1,7 +1,7 @@
 //! Shows the outcome of a race beside that of the nearest serial order.
 
-use delay_driver::{
-    execution::{Execution, Failure},
+use delay_driver::execution::{
+    Execution, Failure,
     mismatch::{Mismatch, Row, operation_of},
 };
 use delay_sim::{

@@ -8,7 +8,7 @@ use super::{
     timeline::Excerpt,
     why::Why,
 };
-use delay_driver::contrast::Contrast;
+use delay_driver::search::contrast::Contrast;
 use delay_formats::{
     event::{Event, Mark},
     numbers::count,

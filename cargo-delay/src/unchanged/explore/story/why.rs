@@ -12,7 +12,7 @@ use super::{
     requests::is_request,
     timeline::fault_name,
 };
-use delay_driver::{contrast::Without, execution::Failure};
+use delay_driver::{execution::Failure, search::contrast::Without};
 use delay_formats::report::Row;
 use delay_sim::wire::{Effect, Event, FILES, Fact, Injection, Kind, SOCKETS, Schedule};
 use std::collections::{HashMap, HashSet};

@@ -5,7 +5,7 @@ use super::{
     masks::Masks,
     numbers::{Leeway, Numbers},
 };
-use crate::{
+use crate::execution::{
     mismatch::Row,
     outcome::{
         observed::{Observations, Observed, PASSES},

@@ -3,7 +3,7 @@
 //! Invariant: a difference holds no word that both values have at that position, and no content of a field or an item that only one
 //! value has. Reports reach CI logs, and a response may hold a key.
 
-use crate::outcome::values::{Lists, Value, last_key, shown_key};
+use crate::execution::outcome::values::{Lists, Value, last_key, shown_key};
 use delay_formats::numbers::count;
 
 /// Says whether a word of the race stands for another word of the serial run, in a field with some key.

@@ -5,7 +5,7 @@
 //! of an earlier write had it too.
 
 use super::numbers::Leeway;
-use crate::outcome::{
+use crate::execution::outcome::{
     observed::{Observations, Observed},
     values::{ID_LENGTH_MIN, KEYS, Lists, Value, is_id},
 };

@@ -1,6 +1,6 @@
 //! Decides whether the outcome of racing calls is one that the calls also give in some *serial order*, one after another.
 //!
-//! Start with [`Oracle`] in this file. `comparison.rs` compares two outcomes, and the crate's `serial.rs` runs the serial orders.
+//! Start with [`Oracle`] in this file. `comparison.rs` compares two outcomes, and `judge/serial.rs` runs the serial orders.
 
 mod comparison;
 mod differences;
@@ -8,8 +8,8 @@ mod masks;
 mod numbers;
 pub(crate) mod orders;
 
-use crate::{
-    execution::Execution,
+use crate::execution::{
+    Execution,
     mismatch::Mismatch,
     outcome::{observed::Observed, values::Value},
 };

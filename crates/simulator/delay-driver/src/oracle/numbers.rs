@@ -8,7 +8,7 @@
 //!
 //! For all kinds it still counts which numbers are equal. A gap only raises a number, so no lost update passes for one.
 
-use crate::outcome::{
+use crate::execution::outcome::{
     observed::Observed,
     values::{KEYS, Lists, last_key},
 };

@@ -5,7 +5,10 @@
 //! request depends on the earlier one if it gets another kind of answer without that one.
 
 use super::searches::default_schedule;
-use crate::{driver::Driver, execution::Execution, outcome::values::is_id};
+use crate::{
+    driver::Driver,
+    execution::{Execution, outcome::values::is_id},
+};
 use delay_sim::{
     http::Message,
     scenario::{Callable, Text},

@@ -2,7 +2,7 @@
 //! `delay_testkit::race`, from a list of operations, or from `--race-requests`. Start with `functions.rs`, the simplest of the three.
 //!
 //! The default schedule of a test runs all calls serially, and reports what can be called. From that, this module makes
-//! *scenarios*, and gives each a search of its own. `serial.rs` judges every execution of a scenario.
+//! *scenarios*, and gives each a search of its own. `judge/serial.rs` judges every execution of a scenario.
 
 mod dependence;
 mod functions;

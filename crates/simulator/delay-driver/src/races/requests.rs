@@ -8,16 +8,10 @@ use super::{
     searches::{BOUNDED_SCHEDULES_MAX, confirmed, default_schedule, settings_for},
 };
 use crate::{
-    accepted::PAIR_SEPARATOR,
-    allowance::Allowance,
-    budget::Budget,
-    driver::Driver,
-    execution::{Execution, Outcome},
-    minimise::Finding,
-    names::OPERATION_SEPARATOR,
-    outcome::observed::Observed,
+    driver::{Driver, accepted::PAIR_SEPARATOR, budget::Budget},
+    execution::{Execution, Outcome, outcome::observed::Observed, request_names::OPERATION_SEPARATOR},
     risk::Risk,
-    search::{Pass, Searched, find_bounded_failure, find_failure},
+    search::{Pass, Searched, allowance::Allowance, find_bounded_failure, find_failure, minimise::Finding},
     survey::{Stop, Survey},
 };
 use delay_formats::{numbers::count, protocol::Pairs};

@@ -2,9 +2,11 @@
 
 use crate::{
     driver::Driver,
-    minimise::{Finding, confirm},
     risk::Risk,
-    search::Searched,
+    search::{
+        Searched,
+        minimise::{Finding, confirm},
+    },
     survey::{Stop, Survey},
 };
 use delay_sim::{

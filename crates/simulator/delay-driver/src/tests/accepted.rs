@@ -1,7 +1,11 @@
 //! Searches pass over accepted findings, and over no others.
 
 use super::fake::{Fake, places_of, settings, survey};
-use crate::{accepted::Accepted, budget::Budget, driver::Driver, risk::Risk, survey::Stop};
+use crate::{
+    driver::{Driver, accepted::Accepted, budget::Budget},
+    risk::Risk,
+    survey::Stop,
+};
 use delay_sim::wire::{Schedule, Switch};
 
 /// On several threads, delays at the places 3 and 5 each fail an assertion of their own.

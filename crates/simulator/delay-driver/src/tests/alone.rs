@@ -1,7 +1,11 @@
 //! A strategy that is measured alone runs all its own schedules, and no others.
 
 use super::fake::{Fake, settings};
-use crate::{alone::first_failure, budget::Budget, driver::Driver, survey::Survey};
+use crate::{
+    driver::{Driver, budget::Budget},
+    phases::alone::first_failure,
+    survey::Survey,
+};
 use std::{collections::BTreeSet, io};
 
 /// The number of the failing schedule, and how many schedules the strategy has run.

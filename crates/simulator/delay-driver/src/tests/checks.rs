@@ -1,7 +1,13 @@
 //! A check that was asked for and not done leaves the test open, and one with nothing to apply to gets a note.
 
 use super::fake::{Fake, settings, statement};
-use crate::{budget::Budget, driver::Driver, phases::explore, risk::Risk, statement::Statement, survey::Survey};
+use crate::{
+    driver::{Driver, budget::Budget},
+    phases::explore,
+    result::statement::Statement,
+    risk::Risk,
+    survey::Survey,
+};
 use delay_sim::wire::Fact;
 use std::time::Duration;
 

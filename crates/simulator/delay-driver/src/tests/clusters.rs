@@ -2,7 +2,10 @@
 //! `cargo-delay/src/unchanged/build/fast.rs` defines the fast build.
 
 use super::fake::{Fake, statement, survey};
-use crate::{budget::Budget, driver::Driver, survey::Stop};
+use crate::{
+    driver::{Driver, budget::Budget},
+    survey::Stop,
+};
 use delay_sim::wire::{Draw, Fact, Schedule};
 use std::{collections::HashSet, time::Duration};
 

@@ -1,7 +1,10 @@
 //! How `sometimes!` conditions guide a search, and what they make of its result.
 
 use super::fake::{Fake, places_of, statement, survey};
-use crate::{budget::Budget, driver::Driver, survey::Stop};
+use crate::{
+    driver::{Driver, budget::Budget},
+    survey::Stop,
+};
 use delay_sim::wire::{Evaluation, Schedule};
 use std::time::Duration;
 

@@ -1,12 +1,11 @@
 //! A [`Runner`] without processes or real time. The fake test is a row of steps, each of which can be delayed.
 
 use crate::{
-    budget::Budget,
-    driver::{Driver, Runner},
+    driver::{Driver, Runner, budget::Budget},
     execution::Execution,
     phases::explore,
+    result::statement::Statement,
     risk::Risk,
-    statement::Statement,
     survey::{Stop, Survey},
 };
 use delay_sim::wire::{

@@ -1,12 +1,11 @@
 //! The search of single crashes, against a test with a loop that has one crash point.
 
 use crate::{
-    budget::Budget,
-    driver::{Driver, Runner},
+    driver::{Driver, Runner, budget::Budget},
     execution::Execution,
-    minimise::confirm,
     phases::explore,
-    statement::Statement,
+    result::statement::Statement,
+    search::minimise::confirm,
     survey::Survey,
     tests::fake::{FAILED, deviation},
 };

@@ -2,8 +2,7 @@
 
 use super::fake::{FAILED, deviation, settings};
 use crate::{
-    budget::Budget,
-    driver::{Driver, Runner},
+    driver::{Driver, Runner, budget::Budget},
     execution::Execution,
 };
 use delay_sim::wire::{End, Fact, Limits, Schedule, Suspect, delay};

@@ -2,10 +2,9 @@
 
 use super::fake::{Fake, deviation, places_of, settings};
 use crate::{
-    budget::Budget,
-    driver::Driver,
-    incident::{Incident, Staged, VARIANTS_MAX, VARIANTS_MIN},
+    driver::{Driver, budget::Budget},
     phases::adopt,
+    pins::{Incident, Staged, VARIANTS_MAX, VARIANTS_MIN},
     risk::Risk,
     survey::{Stop, Survey},
 };

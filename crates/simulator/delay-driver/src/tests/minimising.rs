@@ -2,10 +2,9 @@
 
 use super::fake::{Fake, OFFERED_LATENESS, deviation, places_of, settings};
 use crate::{
-    budget::Budget,
-    driver::{Driver, Runner as _},
-    minimise::confirm,
+    driver::{Driver, Runner as _, budget::Budget},
     risk::Risk,
+    search::minimise::confirm,
 };
 use delay_sim::wire::{Explorer, Schedule, Settings, delay};
 use std::time::Duration;

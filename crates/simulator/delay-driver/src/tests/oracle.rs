@@ -1,8 +1,7 @@
 //! Compares the oracle with an independent check of linearizability, on a queue whose calls are interleaved without processes.
 
 use crate::{
-    budget::Budget,
-    driver::{Driver, Runner},
+    driver::{Driver, Runner, budget::Budget},
     execution::{Execution, Failure},
     oracle::{RUNS_MAX, SerialRun},
 };

@@ -1,10 +1,9 @@
 //! The outcome of a race of requests: an independent check on a family of services, and the differences that are harmless.
 
 use crate::{
-    budget::Budget,
-    driver::{Driver, Runner},
+    driver::{Driver, Runner, budget::Budget},
     execution::{Execution, Failure},
-    naming::effects_of_requests,
+    judge::finding_names::effects_of_requests,
 };
 use delay_sim::{
     http::{BODY_BYTES_MAX, Message},

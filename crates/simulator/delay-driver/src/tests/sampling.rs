@@ -1,7 +1,7 @@
 //! Which schedules run, and that each printed number is that of the fake's log.
 
 use super::fake::{Fake, places_of, statement};
-use crate::budget::Budget;
+use crate::driver::budget::Budget;
 use delay_formats::numbers::{count, parse_milliseconds};
 use delay_sim::wire::{Explorer, Fact, Schedule, Settings, Switch};
 use std::{

@@ -2,9 +2,7 @@
 
 use super::fake::{FAILED, Fake, deviation, places_of, settings, statement};
 use crate::{
-    budget::Budget,
-    driver::{Driver, Runner},
-    excuse::Excuse,
+    driver::{Driver, Runner, budget::Budget, excuse::Excuse},
     execution::{Execution, Outcome},
 };
 use delay_sim::{

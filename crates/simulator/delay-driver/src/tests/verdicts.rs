@@ -2,10 +2,9 @@
 
 use super::fake::{Fake, places_of, statement, survey};
 use crate::{
-    budget::Budget,
-    driver::Driver,
-    minimise::{Finding, Unconfirmed},
+    driver::{Driver, budget::Budget},
     risk::Risk,
+    search::minimise::{Finding, Unconfirmed},
     survey::Stop,
 };
 use delay_sim::wire::{Schedule, Switch};

@@ -1,11 +1,11 @@
 //! Collects the evidence by which the driver tells a test that a late task breaks from one that only stops waiting for that task.
-//! `crates/simulator/delay-driver/src/set_aside.rs` has the rules.
+//! `crates/simulator/delay-driver/src/judge/set_aside.rs` has the rules.
 //!
 //! A test *gives up* if a timeout expires and the test fails without going on. It has gone on if the failing task has since made
 //! a call that it never made before, or if the same timeout was set again, as in a retry. Drops and joins do not count: they
 //! only pass the timeout on.
 //!
-//! The expired timers are reported as *suspects*, which the driver *probes* (`crates/simulator/delay-driver/src/guards.rs`). A test that has gone on
+//! The expired timers are reported as *suspects*, which the driver *probes* (`crates/simulator/delay-driver/src/judge/guards.rs`). A test that has gone on
 //! has no suspects if its last call before the failure has inspected state that the user's code had changed before the expiry,
 //! unless the failing function has made no call but the one in which the timeout has expired, as in `pool.get().await.unwrap()`.
 

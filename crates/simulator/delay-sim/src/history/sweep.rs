@@ -1,5 +1,5 @@
 //! Carries out a sweep: delays once at each of many places (`places.rs`) in one execution.
-//! `crates/simulator/delay-driver/src/strategies/sweeps.rs` defines and plans sweeps.
+//! `crates/simulator/delay-driver/src/search/strategies/sweeps.rs` defines and plans sweeps.
 //!
 //! After a delay the others wait, so the next places have nobody to let pass. But until the delayed process uses a
 //! word that they have used meanwhile, the same delay at any of those places would have done the same. So it counts

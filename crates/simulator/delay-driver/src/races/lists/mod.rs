@@ -17,8 +17,8 @@ mod sizes;
 use super::searches::{check_serial_order, settings_for};
 use crate::{
     driver::Driver,
-    minimise::confirm,
-    mismatch::{Severity, operation_of},
+    execution::mismatch::{Severity, operation_of},
+    search::minimise::confirm,
     survey::{Stop, Survey},
 };
 use delay_formats::numbers::count;

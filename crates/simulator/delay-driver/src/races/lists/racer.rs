@@ -2,10 +2,11 @@
 
 use super::{ranges::Series, shrinking::smaller};
 use crate::{
-    budget::Budget,
-    driver::Driver,
-    execution::Execution,
-    mismatch::{Severity, operation_of},
+    driver::{Driver, budget::Budget},
+    execution::{
+        Execution,
+        mismatch::{Severity, operation_of},
+    },
     races::searches::{BOUNDED_SCHEDULES_MAX, default_schedule, settings_for},
     search::{Searched, find_bounded_failure},
     survey::{Stop, Survey},

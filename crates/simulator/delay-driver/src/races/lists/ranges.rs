@@ -1,6 +1,6 @@
 //! Arranges the calls of a list by operation, by role, and by their positions in a large range.
 
-use crate::mismatch::operation_of;
+use crate::execution::mismatch::operation_of;
 use delay_sim::scenario::{Callable, Role};
 
 /// Later values of a range are not used.

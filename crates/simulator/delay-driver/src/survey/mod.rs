@@ -1,0 +1,390 @@
+//! Collects the results of all searches of one test in a *survey* ([`Survey`]), and decides whether a failing schedule is a failure
+//! or a risk.
+//!
+//! A failing schedule is minimised first, and is a `RISK` if it still needs a harsher condition. The search then goes on without that
+//! condition, so that the risk hides no failure. After a finding that is accepted at once, the search goes on with the condition.
+
+use crate::{
+    driver::{Driver, shares::Work},
+    execution::{Execution, Failure, Outcome},
+    risk::{Risk, Search},
+    search::{
+        Searched, find_execution,
+        minimise::{Finding, Unconfirmed, confirm},
+        random_incidents::Incidents,
+        strategies::Sampler,
+    },
+};
+use delay_formats::protocol::Pairs;
+use delay_sim::wire::{End, Explorer, Fact, Limits, Schedule, Settings, Switch};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    io,
+    rc::Rc,
+};
+
+/// A task's panic counts as intended if this many schedules without delays have it too.
+const INTENDED_PANIC_SEEDS: u64 = 8;
+
+/// In a test that is too long to explore, the check for data races runs this many schedules, each with this many steps.
+const EARLY_SCHEDULES: u64 = 50;
+const EARLY_STEPS: u32 = 100_000;
+
+/// Why the exploration of a test ends before its searches do.
+#[derive(Debug)]
+pub enum Stop {
+    /// A finding fails the test: it needs no risk, or only denied ones.
+    Failed(Box<Finding>),
+    /// A schedule has failed, and its repetition has not confirmed the failure.
+    Unconfirmed(Unconfirmed),
+    /// The default schedule has passed at first, and fails like this when it is run again.
+    DefaultFailsLater(Rc<Execution>),
+    /// The default schedule does not pass. The cause may be the test, or something that is not simulated.
+    DefaultDoesNotPass(Box<Schedule>, Rc<Execution>),
+    /// The default schedule has no verdict for this reason, such as its length. A data race has happened before that.
+    RacesEarly(Box<Finding>, String),
+    /// The default schedule passes with virtual sleeps, and fails like this with real ones.
+    FailsInRealTime(Box<Schedule>, Rc<Execution>),
+    /// The default schedule has run out of time in a first pass, and the second pass may have more. Or the incidents of a cluster need
+    /// so much work that a fast build of the test pays.
+    Postponed { needs_fast_build: bool },
+    /// The runner has failed.
+    Error(io::Error),
+}
+
+impl From<io::Error> for Stop {
+    fn from(error: io::Error) -> Self {
+        Self::Error(error)
+    }
+}
+
+/// What became of the multi-threaded runtime, for a test that is written for one thread.
+#[derive(Default, Debug)]
+pub(crate) enum MultiThread {
+    #[default]
+    NotTried,
+    /// Every schedule that was tried fails, as this one does. So the test depends on its flavor.
+    AlwaysFails(Box<Schedule>),
+    Searched(Box<Searched>),
+}
+
+/// What the races of a test have covered.
+#[derive(Default, Debug)]
+pub(crate) struct Races {
+    /// The concurrent and the serial ones.
+    pub(crate) schedules: u64,
+    /// For the summary of a pass.
+    pub(crate) claims: Vec<String>,
+    /// For the details.
+    pub(crate) lines: Vec<String>,
+    /// The reasons why the baseline is incomplete.
+    pub(crate) doubts: Vec<String>,
+    /// For each list that has been searched: the failing schedules that are still to be reported, with their origins.
+    pub(crate) unreported: BTreeMap<u32, VecDeque<(Schedule, Rc<Execution>, String)>>,
+}
+
+impl Races {
+    pub(crate) fn doubt(&mut self, text: String) {
+        self.doubts.extend((!self.doubts.contains(&text)).then_some(text));
+    }
+
+    /// Counts a search that has found nothing. `name` says what it has raced.
+    pub(crate) fn add(&mut self, searched: &Searched, name: &str) {
+        self.schedules += searched.schedules();
+        for why in &searched.unknown {
+            self.doubt(format!("under some schedules of {name}, {why}"));
+        }
+    }
+}
+
+/// The results of a test's searches so far.
+#[derive(Default, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Survey {
+    /// The settings that the user has asked for, with all risks that are to be searched.
+    pub requested: Settings,
+    denied: BTreeSet<Risk>,
+    /// The default schedule, and its passing execution.
+    pub(crate) default: Schedule,
+    pub first: Rc<Execution>,
+    /// The findings that do not fail the run.
+    pub risks: Vec<Finding>,
+    pub(crate) incidents: Option<Incidents>,
+    pub(crate) as_written: Option<Searched>,
+    /// How many seeds a sequential test with hash maps has had, with the default one.
+    pub(crate) hash_orders: u64,
+    /// Why one of those seeds had no verdict.
+    pub(crate) hash_order_doubt: Option<String>,
+    pub(crate) multi_thread: MultiThread,
+    /// The searches with a late task, one for each flavor.
+    pub(crate) late: Vec<Searched>,
+    pub(crate) yields: Option<Searched>,
+    /// The searches for data races and with stale reads, one for each flavor.
+    pub(crate) memory: Vec<Searched>,
+    pub(crate) races: Races,
+    /// What has become of the pairs of its requests, if races are on.
+    pub pairs: Option<Pairs>,
+    /// The pairs of routes that are not to be raced.
+    pub accepted_races: Vec<String>,
+    /// The kinds of risk that the user has accepted for this test, and that are not searched.
+    pub accepted_risks: BTreeSet<Risk>,
+    /// The workspace has `unsafe` code.
+    pub has_unsafe: bool,
+    /// Why the binary cannot have the checks of memory that the user has asked for, as the end of a sentence.
+    pub memory_obstacle: Option<String>,
+    /// The exploration will go on after a failure.
+    pub wants_all_findings: bool,
+    /// The test has had its first pass, and asks for another turn after those of the other tests.
+    pub is_postponed: bool,
+    /// The default schedule sleeps for too long to be run beside its server's clock.
+    pub(crate) sleeps_too_long: bool,
+}
+
+impl Survey {
+    /// Runs the default schedule. The `denied` risks fail the test.
+    pub fn begin(driver: &mut Driver, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
+        let requested = driver.accepted.adapt(requested);
+        let mut survey = Self { requested, denied, ..Self::default() };
+        loop {
+            let punctual = Risk::excluded(Risk::of(Search::Side), &survey.requested);
+            let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
+            let default = Sampler::new(settings, &driver.budget).next_schedule();
+            let first = driver.run(
+                &default,
+                Limits { is_proving: true, is_profiled: true, ..driver.budget.limits(driver.baseline_time_left()) },
+            )?;
+            if first.passes() && first.has(Fact::SharesThreads) && !survey.requested.has(Switch::DeferredCrash) {
+                survey.requested = survey.requested.with(Switch::DeferredCrash);
+                continue;
+            }
+            if first.passes() {
+                driver.default = Some((default.clone(), Rc::clone(&first)));
+                driver.faults.add(&first);
+                driver.budget.adapt_steps(first.totals.steps);
+                return Ok(Self { default, first, ..survey });
+            }
+            if first.end == End::TimedOut
+                && driver.budget.is_first_pass
+                && driver.budget.is_limited_by_run()
+                && driver.outside.refusal.is_none()
+            {
+                return Err(Stop::Postponed { needs_fast_build: false });
+            }
+            if let Outcome::Unknown(why) = &first.outcome
+                && let Some(finding) = survey.find_early_race(driver, &first)?
+            {
+                return Err(Stop::RacesEarly(Box::new(finding), why.clone()));
+            }
+            let fails_by_itself = matches!(first.failure(), Some(Failure::Test | Failure::Signal(_)));
+            let mut passes_with = |switch| -> io::Result<bool> {
+                let is_worth_trying =
+                    fails_by_itself && !survey.requested.has(Switch::NoQuarantine) && !first.has(Fact::OutsideWork);
+                Ok(is_worth_trying
+                    && driver
+                        .execute(&default.with(switch), driver.budget.limits(driver.baseline_time_left()))?
+                        .passes())
+            };
+            let reads_freed_memory = first.end == End::FreedMemory || passes_with(Switch::NoPoison)?;
+            if !reads_freed_memory && passes_with(Switch::NoQuarantine)? {
+                survey.requested = survey.requested.with(Switch::NoQuarantine);
+                continue;
+            }
+            let may_compare_dates = first.has(Fact::ReadsDate) && first.has(Fact::HasChildren);
+            if fails_by_itself && may_compare_dates && !survey.requested.has(Switch::RealDate) {
+                let limits = driver.budget.limits(driver.baseline_time_left());
+                if driver.run(&default.with(Switch::RealDate), limits)?.passes() {
+                    survey.requested = survey.requested.with(Switch::RealDate);
+                    continue;
+                }
+            }
+            // A task that panics for want of an outside server must not fail the run.
+            let lacks_server = first.has(Fact::Unreachable) && survey.is_denied(Risk::TaskPanics);
+            if first.unjoined_panic().is_none() && !reads_freed_memory || lacks_server {
+                return Err(Stop::DefaultDoesNotPass(Box::new(default), first));
+            }
+            survey.classify(driver, &default, &first, "found in the first schedule")?;
+        }
+    }
+
+    /// Searches the start of a test for a data race, if the user has asked for that check and the `first` execution has hit a limit.
+    /// Stress tests repeat one round many times, so a race tends to show early.
+    fn find_early_race(&mut self, driver: &mut Driver, first: &Execution) -> Result<Option<Finding>, Stop> {
+        let is_too_long = matches!(first.end, End::Cut | End::TimedOut | End::OutOfMemory);
+        if !is_too_long || !self.requested.has(Switch::DataRaces) || first.has(Fact::OutsideWork) {
+            return Ok(None);
+        }
+        let (before, time) = (driver.budget.max_steps, driver.time_for(Work::Triage));
+        driver.budget.max_steps = before.min(EARLY_STEPS);
+        let sampler =
+            Sampler::new(Risk::only(&[Risk::DataRace], &self.requested.with(Switch::AsWritten)), &driver.budget);
+        let searched =
+            find_execution(driver, sampler, EARLY_SCHEDULES, time, |it| it.failure() == Some(Failure::DataRace))?;
+        if let Some((schedule, execution)) = &searched.found {
+            self.classify(driver, schedule, execution, &searched.found_after())?;
+            return Ok(self.risks.pop());
+        }
+        driver.budget.max_steps = before;
+        Ok(None)
+    }
+
+    /// Runs the default schedule of a test with a server or a child process once more. No search would notice what the test has left in
+    /// its server, or that it passes only because its sleeps take no time.
+    pub(crate) fn check_surroundings(&mut self, driver: &mut Driver) -> Result<(), Stop> {
+        self.sleeps_too_long = driver.check_default_in_real_time(&self.default, &self.first)?;
+        Ok(())
+    }
+
+    pub(crate) fn has_baseline(&self) -> bool {
+        self.searches().all(|searched| searched.sampler.coverage().has_baseline())
+    }
+
+    /// The first random incident that the limit on steps has left without a verdict.
+    pub fn cut_incident(&self) -> Option<&Schedule> {
+        self.incidents.as_ref()?.first_cut.as_ref()
+    }
+
+    pub(crate) fn multi_thread_search(&self) -> Option<&Searched> {
+        if let MultiThread::Searched(searched) = &self.multi_thread { Some(searched) } else { None }
+    }
+
+    /// A schedule that fails on several threads, if all that were tried there do.
+    pub fn always_failing(&self) -> Option<&Schedule> {
+        if let MultiThread::AlwaysFails(schedule) = &self.multi_thread { Some(schedule) } else { None }
+    }
+
+    /// Whether a test that is written for one thread has run on several, with a verdict for each schedule.
+    pub(crate) fn works_on_several_threads(&self) -> bool {
+        self.multi_thread_search().is_some_and(|searched| searched.unknown.is_empty())
+    }
+
+    /// The searches that have ended without a finding.
+    pub(crate) fn searches(&self) -> impl Iterator<Item = &Searched> {
+        self.as_written
+            .iter()
+            .chain(self.multi_thread_search())
+            .chain(&self.late)
+            .chain(&self.yields)
+            .chain(&self.memory)
+    }
+
+    /// The risks that have ended the search for their kind.
+    pub(crate) fn unaccepted_risks(&self) -> impl Iterator<Item = &Finding> {
+        self.risks.iter().filter(|finding| !finding.is_accepted)
+    }
+
+    pub(crate) fn has_outage_risk(&self) -> bool {
+        !self.is_denied(Risk::Outages) && self.unaccepted_risks().any(|finding| finding.risks.contains(&Risk::Outages))
+    }
+
+    pub(crate) fn is_denied(&self, risk: Risk) -> bool {
+        self.denied.contains(&risk)
+    }
+
+    /// The settings of the search with a late task, if a late task can make a difference to this test.
+    pub(crate) fn lateness_settings(&self) -> Option<Settings> {
+        let Self { first, requested, .. } = self;
+        let is_alone = !first.has(Fact::HasOrders) && !first.has(Fact::HasTasks);
+        let settings = if is_alone { requested.without(Switch::SlowTasks) } else { requested.clone() };
+        let uses_time = first.has(Fact::UsesTime) || self.as_written.iter().any(|it| it.sampler.coverage().uses_time);
+        let has_timers = uses_time && !first.has(Fact::PausesTime);
+        (settings.has_lateness() && has_timers).then(|| Risk::only(&Risk::LATE, &settings))
+    }
+
+    /// The settings of the search with forced yields, if the test uses a resource at which tokio can force one.
+    pub(crate) fn yield_settings(&self) -> Option<Settings> {
+        let applies = self.requested.has(Switch::Yields) && self.first.has(Fact::UsesBudget);
+        applies.then(|| Risk::only(&[Risk::Yields], &self.requested.with(Switch::AsWritten)))
+    }
+
+    /// The settings of the search for data races and with stale reads, if the user has asked for that.
+    pub(crate) fn memory_settings(&self) -> Option<Settings> {
+        self.requested.checks_memory().then(|| Risk::only(&Risk::MEMORY, &self.requested))
+    }
+
+    /// `settings` without one risk of each finding so far. That is the risk that the user would accept, unless it is denied.
+    pub(crate) fn without_known_risks(&self, settings: &Settings) -> Settings {
+        let found = self.unaccepted_risks().filter_map(|finding| finding.risks.difference(&self.denied).last());
+        // Other searches have no raced requests and no outages, and would begin anew if their settings changed.
+        let settings = Risk::excluded(found.filter(|risk| risk.search() != Search::Generated), settings);
+        // A late child is the one kind of slow task that needs no search of its own.
+        let has_late_child = self.unaccepted_risks().any(|finding| finding.execution.has(Fact::HasLateChild));
+        if has_late_child && !self.is_denied(Risk::SlowTasks) {
+            settings.with(Switch::NoLateChildren)
+        } else {
+            settings
+        }
+    }
+
+    /// Minimises a failing schedule. Keeps the finding if it is a risk, and stops the exploration otherwise.
+    pub(crate) fn classify(
+        &mut self,
+        driver: &mut Driver,
+        schedule: &Schedule,
+        failure: &Execution,
+        origin: &str,
+    ) -> Result<(), Stop> {
+        let finding = self.finding(driver, schedule, failure, origin)?;
+        self.keep(driver, finding)
+    }
+
+    /// Minimises a failing schedule, and works out which risks it needs.
+    pub(crate) fn finding(
+        &self,
+        driver: &mut Driver,
+        schedule: &Schedule,
+        failure: &Execution,
+        origin: &str,
+    ) -> Result<Finding, Stop> {
+        let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::Unconfirmed)?;
+        // A broken server makes every schedule fail, and so can the data or the files that earlier schedules have left.
+        if self.first.has(Fact::UsesServer) || self.first.has(Fact::LeavesFiles) {
+            driver.check_default(&self.default)?;
+        }
+        if self.requested.has(Switch::DataRaces) {
+            explain_by_memory(driver, &mut finding)?;
+        }
+        let is_intended = is_intended_panic(driver, &finding)?;
+        let is_needed = |risk: &Risk| risk.occurs_in(&finding.execution) && (*risk != Risk::TaskPanics || is_intended);
+        finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
+        Ok(finding)
+    }
+
+    /// Keeps a finding that is a risk, and stops the exploration at any other.
+    pub(crate) fn keep(&mut self, driver: &mut Driver, mut finding: Finding) -> Result<(), Stop> {
+        if finding.risks.is_subset(&self.denied) {
+            return Err(Stop::Failed(Box::new(finding)));
+        }
+        let name = driver.name(finding.principal_risk(), &finding.schedule, &finding.execution)?;
+        finding.is_accepted = name.is_some_and(|name| driver.accepted.add(&name));
+        self.risks.push(finding);
+        Ok(())
+    }
+}
+
+/// Repeats a `finding` of another search with the check for data races. If the new execution fails after a race or a use of freed
+/// memory, the finding takes that execution, because its report shows both accesses.
+fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> io::Result<()> {
+    let Settings { scenario: None, incident: None, .. } = finding.schedule.settings else { return Ok(()) };
+    if finding.execution.culprit().is_none() {
+        let schedule = finding.schedule.with(Switch::DataRaces);
+        let execution = driver.narrate(&schedule)?;
+        if execution.culprit().is_some() && execution.failure().is_some_and(|failure| failure != Failure::DataRace) {
+            (finding.schedule, finding.execution) = (schedule, execution);
+        }
+    }
+    Ok(())
+}
+
+/// Whether the failure is a task's panic that also occurs without any delay or fault, once the tasks are left to finish.
+fn is_intended_panic(driver: &mut Driver, finding: &Finding) -> io::Result<bool> {
+    let Some(panic) = finding.execution.unjoined_panic() else { return Ok(false) };
+    let lingering = Settings { incident: None, ..finding.schedule.settings.with(Switch::Lingers) };
+    for (offset, explorer) in (0..INTENDED_PANIC_SEEDS).zip(Explorer::ALL.iter().cycle()) {
+        let settings = Settings { explorer: *explorer, ..lingering.clone() };
+        let execution = driver.run_to_end(&Schedule::new(settings, finding.schedule.seed + offset, Vec::new()))?;
+        if execution.end != End::TimedOut && !execution.panics().contains(&panic) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
