@@ -16,7 +16,7 @@ use delay_formats::{
     protocol::{self, Event, PinState, ReplayOutcome, Replayed, Verdict},
     trace::{self, Line, Trace, pin, text},
 };
-use delay_sim::wire::{Rule, Schedule, Taken};
+use delay_sim::wire::{REVISION, Schedule, Taken};
 use std::{
     env, io,
     path::{Path, PathBuf},
@@ -167,7 +167,7 @@ impl Session {
         // An earlier release has told the same execution in other words, which is no change of the program.
         let is_same = (now.steps, &now.schedule) == (then.steps, &then.schedule)
             && story.has_title(then.violation.first(), str::to_owned);
-        if is_same && !schedule.settings.follows(Rule::PresentWording) {
+        if is_same && schedule.settings.revision < REVISION {
             (now.violation, now.events) = (then.violation, then.events);
         }
         Ok(now)

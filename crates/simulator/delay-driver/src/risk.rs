@@ -3,7 +3,7 @@
 //! The searches, the reports, the flags and the settings file all read the one table in this file. To add a kind of risk:
 //!
 //! 1. In `crates/simulator/delay-sim/src/wire/`, add a `Switch` that turns the condition on, a `Fact` that says that it has happened, and an `Effect` for
-//!    reports. Saved traces lack the switch, so they need no `Rule`.
+//!    reports. Saved traces lack the switch, so they stay as they are.
 //! 2. Where the condition applies, call `Scheduler::choose`, as `Transfer::shortened` in `calls/transfer.rs` does.
 //! 3. Append a row to the table, and one in `result/checks.rs`. Only `Search::Side` and `Search::Generated` need a phase of their own.
 //! 4. Update the help snapshots, the reference and the guide. Add a program that breaks under the condition to

@@ -6,7 +6,7 @@ use crate::execution::{Execution, outcome::operations::Operation};
 use delay_sim::{
     http::Message,
     scenario::{ANY_SEGMENT, CALLER, REQUESTS, Role, Source, Text},
-    wire::{Fact, Kind, Rule, Settings},
+    wire::{Fact, Kind, Settings},
 };
 
 /// Stands between the route and the operation.
@@ -35,14 +35,13 @@ pub(crate) fn name_requests(execution: &mut Execution, settings: &Settings, is_c
         let items = unraced.split('\t').filter_map(|item| item.rsplit_once(": "));
         *unraced = items.map(|(name, obstacle)| without_codes(name, is_constant) + ": " + obstacle + "\t").collect();
     }
-    let is_present = settings.follows(Rule::RequestNames);
-    for it in callables.iter_mut().filter(|it| is_present && it.race == REQUESTS) {
+    for it in callables.iter_mut().filter(|it| it.race == REQUESTS) {
         if complete(&mut it.name, &it.source, is_constant).is_some_and(|operation| operation.only_reads) {
             it.role = if matches!(it.role, Role::Call | Role::Read) { Role::Read } else { Role::UnracedRead };
         }
     }
     let Some(scenario) = settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else { return };
-    for call in calls.iter_mut().skip(if is_present { 0 } else { scenario.slots().count() }) {
+    for call in &mut *calls {
         if matches!(call.source, Source::Request | Source::Outgoing) {
             complete(&mut call.name, &call.request, is_constant);
         }

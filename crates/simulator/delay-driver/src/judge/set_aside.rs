@@ -18,7 +18,7 @@ use crate::{
     },
     execution::{Execution, Failure, Outcome},
 };
-use delay_sim::wire::{Disruption, End, Fact, Incident, Limits, MAIN, Pace, Rule, Schedule, Settings, Switch};
+use delay_sim::wire::{Disruption, End, Fact, Incident, Limits, MAIN, Pace, Schedule, Settings, Switch};
 use std::{io, rc::Rc, time::Duration};
 
 impl Driver {
@@ -72,11 +72,7 @@ impl Driver {
     fn only_lacks_timeout(&mut self, schedule: &Schedule, execution: &Execution, limits: Limits) -> io::Result<bool> {
         let (cut, mut faults) = (execution.resolved(schedule), execution.injections());
         let mut power_cuts = faults.iter_mut().filter(|it| it.disruption == Disruption::PowerCut).peekable();
-        if execution.end != End::Deadlock
-            || !execution.has(Fact::HasUnstatedOutage)
-            || power_cuts.peek().is_none()
-            || !cut.settings.follows(Rule::NodeProcesses)
-        {
+        if execution.end != End::Deadlock || !execution.has(Fact::HasUnstatedOutage) || power_cuts.peek().is_none() {
             return Ok(false);
         }
         power_cuts.for_each(|it| it.disruption = Disruption::Crash);

@@ -30,7 +30,7 @@ use crate::{
         real_time::{self, Mark},
     },
     scheduler::{Scheduler, Wait},
-    wire::{End, Fact, Limits, MILLISECOND, Pace, Rule},
+    wire::{End, Fact, Limits, MILLISECOND, Pace},
 };
 use activity::ServerActivity;
 use children::is_wait_over;
@@ -441,9 +441,7 @@ impl Outside {
 
     /// Lets real children reach the test's listeners. Ends the execution if a port cannot be opened.
     pub(crate) fn open_ports(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
-        if scheduler.follows(Rule::InboundConnections)
-            && let Err((end, text)) = self.inbound.open_ports(&devices.kernel, self.access.has_real_ports)
-        {
+        if let Err((end, text)) = self.inbound.open_ports(&devices.kernel, self.access.has_real_ports) {
             self.end(scheduler, devices, end, &text);
         }
     }
