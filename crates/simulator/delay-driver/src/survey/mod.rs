@@ -1,34 +1,27 @@
-//! Collects the results of all searches of one test in a *survey* ([`Survey`]), and decides whether a failing schedule is a failure
-//! or a risk.
+//! Collects the results of all searches of one test in a *survey* ([`Survey`]).
 //!
-//! A failing schedule is minimised first, and is a `RISK` if it still needs a harsher condition. The search then goes on without that
-//! condition, so that the risk hides no failure. After a finding that is accepted at once, the search goes on with the condition.
+//! `begin.rs` runs the default schedule, and `classify.rs` decides whether a failing schedule is a failure or a risk.
+
+mod begin;
+mod classify;
 
 use crate::{
-    driver::{Driver, shares::Work},
-    execution::{Execution, Failure, Outcome},
+    driver::Driver,
+    execution::Execution,
     risk::{Risk, Search},
     search::{
-        Searched, find_execution,
-        minimise::{Finding, Unconfirmed, confirm},
+        Searched,
+        minimise::{Finding, Unconfirmed},
         random_incidents::Incidents,
-        strategies::Sampler,
     },
 };
 use delay_formats::protocol::Pairs;
-use delay_sim::wire::{End, Explorer, Fact, Limits, Schedule, Settings, Switch};
+use delay_sim::wire::{Fact, Schedule, Settings, Switch};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     io,
     rc::Rc,
 };
-
-/// A task's panic counts as intended if this many schedules without delays have it too.
-const INTENDED_PANIC_SEEDS: u64 = 8;
-
-/// In a test that is too long to explore, the check for data races runs this many schedules, each with this many steps.
-const EARLY_SCHEDULES: u64 = 50;
-const EARLY_STEPS: u32 = 100_000;
 
 /// Why the exploration of a test ends before its searches do.
 #[derive(Debug)]
@@ -141,92 +134,6 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// Runs the default schedule. The `denied` risks fail the test.
-    pub fn begin(driver: &mut Driver, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
-        let requested = driver.accepted.adapt(requested);
-        let mut survey = Self { requested, denied, ..Self::default() };
-        loop {
-            let punctual = Risk::excluded(Risk::of(Search::Side), &survey.requested);
-            let settings = survey.without_known_risks(&punctual).with(Switch::AsWritten);
-            let default = Sampler::new(settings, &driver.budget).next_schedule();
-            let first = driver.run(
-                &default,
-                Limits { is_proving: true, is_profiled: true, ..driver.budget.limits(driver.baseline_time_left()) },
-            )?;
-            if first.passes() && first.has(Fact::SharesThreads) && !survey.requested.has(Switch::DeferredCrash) {
-                survey.requested = survey.requested.with(Switch::DeferredCrash);
-                continue;
-            }
-            if first.passes() {
-                driver.default = Some((default.clone(), Rc::clone(&first)));
-                driver.faults.add(&first);
-                driver.budget.adapt_steps(first.totals.steps);
-                return Ok(Self { default, first, ..survey });
-            }
-            if first.end == End::TimedOut
-                && driver.budget.is_first_pass
-                && driver.budget.is_limited_by_run()
-                && driver.outside.refusal.is_none()
-            {
-                return Err(Stop::Postponed { needs_fast_build: false });
-            }
-            if let Outcome::Unknown(why) = &first.outcome
-                && let Some(finding) = survey.find_early_race(driver, &first)?
-            {
-                return Err(Stop::RacesEarly(Box::new(finding), why.clone()));
-            }
-            let fails_by_itself = matches!(first.failure(), Some(Failure::Test | Failure::Signal(_)));
-            let mut passes_with = |switch| -> io::Result<bool> {
-                let is_worth_trying =
-                    fails_by_itself && !survey.requested.has(Switch::NoQuarantine) && !first.has(Fact::OutsideWork);
-                Ok(is_worth_trying
-                    && driver
-                        .execute(&default.with(switch), driver.budget.limits(driver.baseline_time_left()))?
-                        .passes())
-            };
-            let reads_freed_memory = first.end == End::FreedMemory || passes_with(Switch::NoPoison)?;
-            if !reads_freed_memory && passes_with(Switch::NoQuarantine)? {
-                survey.requested = survey.requested.with(Switch::NoQuarantine);
-                continue;
-            }
-            let may_compare_dates = first.has(Fact::ReadsDate) && first.has(Fact::HasChildren);
-            if fails_by_itself && may_compare_dates && !survey.requested.has(Switch::RealDate) {
-                let limits = driver.budget.limits(driver.baseline_time_left());
-                if driver.run(&default.with(Switch::RealDate), limits)?.passes() {
-                    survey.requested = survey.requested.with(Switch::RealDate);
-                    continue;
-                }
-            }
-            // A task that panics for want of an outside server must not fail the run.
-            let lacks_server = first.has(Fact::Unreachable) && survey.is_denied(Risk::TaskPanics);
-            if first.unjoined_panic().is_none() && !reads_freed_memory || lacks_server {
-                return Err(Stop::DefaultDoesNotPass(Box::new(default), first));
-            }
-            survey.classify(driver, &default, &first, "found in the first schedule")?;
-        }
-    }
-
-    /// Searches the start of a test for a data race, if the user has asked for that check and the `first` execution has hit a limit.
-    /// Stress tests repeat one round many times, so a race tends to show early.
-    fn find_early_race(&mut self, driver: &mut Driver, first: &Execution) -> Result<Option<Finding>, Stop> {
-        let is_too_long = matches!(first.end, End::Cut | End::TimedOut | End::OutOfMemory);
-        if !is_too_long || !self.requested.has(Switch::DataRaces) || first.has(Fact::OutsideWork) {
-            return Ok(None);
-        }
-        let (before, time) = (driver.budget.max_steps, driver.time_for(Work::Triage));
-        driver.budget.max_steps = before.min(EARLY_STEPS);
-        let sampler =
-            Sampler::new(Risk::only(&[Risk::DataRace], &self.requested.with(Switch::AsWritten)), &driver.budget);
-        let searched =
-            find_execution(driver, sampler, EARLY_SCHEDULES, time, |it| it.failure() == Some(Failure::DataRace))?;
-        if let Some((schedule, execution)) = &searched.found {
-            self.classify(driver, schedule, execution, &searched.found_after())?;
-            return Ok(self.risks.pop());
-        }
-        driver.budget.max_steps = before;
-        Ok(None)
-    }
-
     /// Runs the default schedule of a test with a server or a child process once more. No search would notice what the test has left in
     /// its server, or that it passes only because its sleeps take no time.
     pub(crate) fn check_surroundings(&mut self, driver: &mut Driver) -> Result<(), Stop> {
@@ -314,77 +221,4 @@ impl Survey {
             settings
         }
     }
-
-    /// Minimises a failing schedule. Keeps the finding if it is a risk, and stops the exploration otherwise.
-    pub(crate) fn classify(
-        &mut self,
-        driver: &mut Driver,
-        schedule: &Schedule,
-        failure: &Execution,
-        origin: &str,
-    ) -> Result<(), Stop> {
-        let finding = self.finding(driver, schedule, failure, origin)?;
-        self.keep(driver, finding)
-    }
-
-    /// Minimises a failing schedule, and works out which risks it needs.
-    pub(crate) fn finding(
-        &self,
-        driver: &mut Driver,
-        schedule: &Schedule,
-        failure: &Execution,
-        origin: &str,
-    ) -> Result<Finding, Stop> {
-        let mut finding = confirm(driver, schedule, failure, origin)?.map_err(Stop::Unconfirmed)?;
-        // A broken server makes every schedule fail, and so can the data or the files that earlier schedules have left.
-        if self.first.has(Fact::UsesServer) || self.first.has(Fact::LeavesFiles) {
-            driver.check_default(&self.default)?;
-        }
-        if self.requested.has(Switch::DataRaces) {
-            explain_by_memory(driver, &mut finding)?;
-        }
-        let is_intended = is_intended_panic(driver, &finding)?;
-        let is_needed = |risk: &Risk| risk.occurs_in(&finding.execution) && (*risk != Risk::TaskPanics || is_intended);
-        finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
-        Ok(finding)
-    }
-
-    /// Keeps a finding that is a risk, and stops the exploration at any other.
-    pub(crate) fn keep(&mut self, driver: &mut Driver, mut finding: Finding) -> Result<(), Stop> {
-        if finding.risks.is_subset(&self.denied) {
-            return Err(Stop::Failed(Box::new(finding)));
-        }
-        let name = driver.name(finding.principal_risk(), &finding.schedule, &finding.execution)?;
-        finding.is_accepted = name.is_some_and(|name| driver.accepted.add(&name));
-        self.risks.push(finding);
-        Ok(())
-    }
-}
-
-/// Repeats a `finding` of another search with the check for data races. If the new execution fails after a race or a use of freed
-/// memory, the finding takes that execution, because its report shows both accesses.
-fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> io::Result<()> {
-    let Settings { scenario: None, incident: None, .. } = finding.schedule.settings else { return Ok(()) };
-    if finding.execution.culprit().is_none() {
-        let schedule = finding.schedule.with(Switch::DataRaces);
-        let execution = driver.narrate(&schedule)?;
-        if execution.culprit().is_some() && execution.failure().is_some_and(|failure| failure != Failure::DataRace) {
-            (finding.schedule, finding.execution) = (schedule, execution);
-        }
-    }
-    Ok(())
-}
-
-/// Whether the failure is a task's panic that also occurs without any delay or fault, once the tasks are left to finish.
-fn is_intended_panic(driver: &mut Driver, finding: &Finding) -> io::Result<bool> {
-    let Some(panic) = finding.execution.unjoined_panic() else { return Ok(false) };
-    let lingering = Settings { incident: None, ..finding.schedule.settings.with(Switch::Lingers) };
-    for (offset, explorer) in (0..INTENDED_PANIC_SEEDS).zip(Explorer::ALL.iter().cycle()) {
-        let settings = Settings { explorer: *explorer, ..lingering.clone() };
-        let execution = driver.run_to_end(&Schedule::new(settings, finding.schedule.seed + offset, Vec::new()))?;
-        if execution.end != End::TimedOut && !execution.panics().contains(&panic) {
-            return Ok(false);
-        }
-    }
-    Ok(true)
 }
