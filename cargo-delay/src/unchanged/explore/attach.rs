@@ -8,7 +8,7 @@ use super::{
     session::Session,
 };
 use crate::{cli::attach::AttachArgs, exit::code::Code};
-use delay_driver::execution::Execution;
+use delay_driver::{execution::Execution, need::Halt};
 use delay_formats::{event::Event, protocol::ReplayOutcome};
 use delay_sim::{
     access::ACCESS_ENV,
@@ -38,7 +38,7 @@ fn find(notes: &[Event], from: usize, wanted: &str) -> Option<usize> {
 }
 
 impl Session {
-    pub(super) fn attach(&mut self, trace: &Path, arguments: &AttachArgs) -> io::Result<ExitCode> {
+    pub(super) fn attach(&mut self, trace: &Path, arguments: &AttachArgs) -> Result<ExitCode, Halt> {
         let (then, staged) = self.load_and_run(trace)?;
         let (schedule, execution) = staged.run;
         let story = self.titled_story(&execution, then.violation.first())?;
@@ -49,7 +49,7 @@ impl Session {
             None
         });
         if let Some(debugger) = arguments.debugger().map_err(io::Error::other)? {
-            return self.debug(&debugger, &schedule, stop.map_or(0, |at| notes[at].step as u32));
+            return Ok(self.debug(&debugger, &schedule, stop.map_or(0, |at| notes[at].step as u32))?);
         }
         self.step(&execution, &notes, stop.unwrap_or(notes.len()))?;
         let replayed = self.compare(&then, &schedule, &execution)?;
@@ -80,7 +80,7 @@ impl Session {
         let _ = ctrlc::set_handler(|| ());
         self.driver.runner.files.begin()?;
         let status = command.env(REQUEST_ENV, schedule.request(limits)).status();
-        self.driver.runner.settle(&mut Execution::default())?;
+        self.driver.runner.files.reset()?;
         let status = status.map_err(|error| io::Error::other(format!("cannot run {}: {error}", debugger[0])))?;
         Ok(status.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
     }

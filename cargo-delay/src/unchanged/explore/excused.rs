@@ -1,17 +1,19 @@
 //! Names the schedules that neither pass nor count as failures, and saves traces of those.
 
 use super::session::Session;
-use delay_driver::driver::{Runner as _, excuse::ExcusedFailure};
+use delay_driver::{
+    driver::{Runner as _, excuse::ExcusedFailure},
+    need::Halt,
+};
 use delay_formats::{
     numbers::count,
     protocol::{Event, SetAside},
 };
 use delay_sim::{scenario::REQUESTS, wire::Schedule};
-use std::io;
 
 impl Session {
     /// Reports a `schedule` that has hit `--max-steps`: saves its trace, and names the task that has taken the most steps.
-    pub(super) fn explain_cut(&mut self, schedule: &Schedule) -> io::Result<()> {
+    pub(super) fn explain_cut(&mut self, schedule: &Schedule) -> Result<(), Halt> {
         self.driver.runner.renew_deadline();
         let execution = self.driver.narrate(schedule)?;
         let story = self.story(&execution)?;
@@ -24,7 +26,7 @@ impl Session {
 
     /// Tells the runner of each distinct failure, and returns the lines for the details. Each failure costs an execution, so
     /// this happens only if the user gets to see the details.
-    pub(super) fn name_excused_failures(&mut self) -> io::Result<Vec<String>> {
+    pub(super) fn name_excused_failures(&mut self) -> Result<Vec<String>, Halt> {
         let failures = self.driver.set_aside.failures().filter(|_| self.job.shows_details);
         let mut lines = Vec::new();
         for (index, failure) in failures.cloned().collect::<Vec<_>>().iter().enumerate() {

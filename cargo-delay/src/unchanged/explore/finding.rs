@@ -12,6 +12,7 @@ use crate::unchanged::settings_file;
 use delay_driver::{
     driver::{Divergence, Runner as _},
     execution::Execution,
+    need::Halt,
     races::{pair_key, pair_name},
     risk::Risk,
     search::{
@@ -49,15 +50,15 @@ impl Session {
         schedule: &Schedule,
         failure: &Execution,
         origin: &str,
-    ) -> io::Result<Ended> {
+    ) -> Result<Ended, Halt> {
         match confirm(&mut self.driver, schedule, failure, origin)? {
             Ok(finding) => self.fail_with(finding, &schedule.settings),
-            Err(why) => self.unconfirmed(&why),
+            Err(why) => Ok(self.unconfirmed(&why)?),
         }
     }
 
     /// Ends the test with a confirmed finding. `--all-findings` first searches for further failures with these `settings`.
-    pub(super) fn fail_with(&mut self, finding: Finding, settings: &Settings) -> io::Result<Ended> {
+    pub(super) fn fail_with(&mut self, finding: Finding, settings: &Settings) -> Result<Ended, Halt> {
         let mut next = Some(finding);
         while let Some(finding) = next
             && self.add_failure(&finding)?
@@ -68,7 +69,7 @@ impl Session {
     }
 
     /// Reports a finding that fails the test, unless that failure is known. Returns whether to search for further ones.
-    pub(super) fn add_failure(&mut self, found: &Finding) -> io::Result<bool> {
+    pub(super) fn add_failure(&mut self, found: &Finding) -> Result<bool, Halt> {
         let (wants_all, earlier) = (self.job.policy.wants_all_findings, self.reported.origins.len());
         if !wants_all || self.driver.remember_failure(found) {
             let suffix = if earlier == 0 { String::new() } else { format!(".{}", earlier + 1) };
@@ -110,7 +111,7 @@ impl Session {
         if let Unconfirmed::Diverges(divergence) = why {
             self.emitter.send(Event::Warning { text: self.describe(divergence)? });
         }
-        Ok(self.inconclusive(&format!("not explored: a schedule {}", why.explanation())))
+        Ok(self.not_explored(&format!("a schedule {}", why.explanation())))
     }
 
     /// The warning for a nondeterministic test.
@@ -134,8 +135,8 @@ impl Session {
     }
 
     /// Reports the first of the `risks` that lead to each failure, and names the others. Each gets a trace of its own.
-    pub(super) fn report_risks(&mut self, risks: &[Finding]) -> io::Result<()> {
-        let names = risks.iter().map(|found| self.name(found)).collect::<io::Result<Vec<_>>>()?;
+    pub(super) fn report_risks(&mut self, risks: &[Finding]) -> Result<(), Halt> {
+        let names = risks.iter().map(|found| self.name(found)).collect::<Result<Vec<_>, Halt>>()?;
         let mut failures = Vec::new();
         for (found, name) in risks.iter().zip(&names) {
             // The title alone does not tell two assertions without a message apart.
@@ -178,7 +179,7 @@ impl Session {
         story: &Story<'e>,
         schedule: &Schedule,
         neighbour: Option<&'e Neighbour>,
-    ) -> io::Result<Option<(Story<'e>, Why)>> {
+    ) -> Result<Option<(Story<'e>, Why)>, Halt> {
         let Some(neighbour) = neighbour else { return Ok(None) };
         let passing = self.story(&neighbour.execution)?;
         let why = story.why(schedule, &passing, &neighbour.schedule);
@@ -186,13 +187,13 @@ impl Session {
     }
 
     /// Runs the executions that the report of a cluster compares.
-    pub(super) fn run_contrast(&mut self, found: &Finding) -> io::Result<Contrast> {
+    pub(super) fn run_contrast(&mut self, found: &Finding) -> Result<Contrast, Halt> {
         self.without_accepted(|it| it.driver.contrast(found, LogFilter::from_environment().level()))
     }
 
     /// Saves a finding in a trace whose name ends in `suffix`, and sends its report to the runner. The report's entry for the
     /// settings file accepts the `names`, which include those of other risks that lead to the same failure.
-    fn report(&mut self, found: &Finding, names: &BTreeSet<&String>, suffix: &str) -> io::Result<()> {
+    fn report(&mut self, found: &Finding, names: &BTreeSet<&String>, suffix: &str) -> Result<(), Halt> {
         let neighbour = self.without_accepted(|it| it.driver.passing_neighbour(found))?;
         let contrast = self.run_contrast(found)?;
         let story = self.story(&found.execution)?;
@@ -212,13 +213,7 @@ impl Session {
                 .iter()
                 .map(|version| format!("note: this ran on a newer tokio than the locked {version}")),
         );
-        parts.extend(
-            self.driver
-                .outside
-                .real_children
-                .iter()
-                .map(|why| format!("note: child processes ran for real, because {why}")),
-        );
+        parts.extend(self.notes_on_needs());
         if self.driver.outside.has_unconfirmed_wait(&found.execution) {
             parts.push(
                 "note: a wait in this schedule was too long to be repeated in real time, and was cut short".to_owned(),
@@ -264,7 +259,7 @@ impl Session {
     }
 
     /// The name under which the settings file can accept a finding. A pin fails in any case.
-    fn name(&self, found: &Finding) -> io::Result<Option<String>> {
+    fn name(&self, found: &Finding) -> Result<Option<String>, Halt> {
         let name = self.driver.name(found.principal_risk(), &found.schedule, &found.execution)?;
         Ok(name.filter(|_| !found.is_pinned))
     }
@@ -300,7 +295,7 @@ impl Session {
     }
 
     /// One line on how `schedule` ends.
-    pub(super) fn title(&mut self, schedule: &Schedule) -> io::Result<String> {
+    pub(super) fn title(&mut self, schedule: &Schedule) -> Result<String, Halt> {
         let execution = self.driver.narrate(schedule)?;
         Ok(self.story(&execution)?.title())
     }

@@ -5,7 +5,7 @@ use crate::{
     cli::named_server::{NamedServer, ServerAddress, without_passwords},
     suite::job::Job,
 };
-use delay_driver::execution::Execution;
+use delay_driver::{execution::Execution, need::Need};
 use delay_sim::{
     access::{Access, Address},
     procfs,
@@ -116,8 +116,8 @@ impl<'a> Gateway<'a> {
         self.job.servers.iter().filter(is_used)
     }
 
-    /// Learns from an `execution`, and gives it what it has ended for. Returns whether to run its schedule again.
-    pub(super) fn grant(&mut self, execution: &Execution) -> io::Result<bool> {
+    /// Learns which data an `execution` has used. Fails if it has asked for a server that cannot be reached.
+    pub(super) fn learn(&mut self, execution: &Execution) -> io::Result<()> {
         self.own_data.learn(execution);
         if self.wanted_locks(false).values().all(|mode| *mode == Mode::Shared) {
             self.locks.release();
@@ -127,19 +127,29 @@ impl<'a> Gateway<'a> {
                 return Err(io::Error::other(format!("cannot find the server {host}: {error}")));
             }
         }
-        if let Some(cause) = execution.ended_by(End::ServerIsDown) {
-            self.close(cause)?;
-        } else if let Some(address) = execution.ended_by(End::WantsServer) {
-            let address: Address = address.parse().map_err(io::Error::other)?;
-            self.access.open.insert(address.clone(), processes_of(&address));
-            self.locks.release();
-        } else if execution.end == End::WantsRealPorts && self.port_retries < PORT_RETRIES_MAX {
-            self.access.has_real_ports = true;
-            self.port_retries += 1;
-        } else {
-            self.port_retries = 0;
-            self.reached.extend(self.access.open.keys().cloned());
-            return Ok(false);
+        execution.ended_by(End::ServerIsDown).map_or(Ok(()), |cause| Err(cannot_connect(cause)))
+    }
+
+    /// Learns from an `execution` whose schedule does not run again.
+    pub(super) fn finish(&mut self, execution: &Execution) -> io::Result<()> {
+        self.port_retries = 0;
+        self.reached.extend(self.access.open.keys().cloned());
+        self.learn(execution)
+    }
+
+    /// Grants a `need` for a server or a port. Returns whether that was possible.
+    pub(super) fn grant(&mut self, need: Need) -> io::Result<bool> {
+        match need {
+            Need::Server(address) => {
+                self.access.open.insert(address.clone(), processes_of(&address));
+                self.locks.release();
+            }
+            Need::ClosedPort(address) => self.close(address)?,
+            Need::RealPorts if self.port_retries < PORT_RETRIES_MAX => {
+                self.access.has_real_ports = true;
+                self.port_retries += 1;
+            }
+            _ => return Ok(false),
         }
         self.save().map(|()| true)
     }
@@ -156,14 +166,12 @@ impl<'a> Gateway<'a> {
         self.save()
     }
 
-    /// A server has taken no connection, for this `cause`. That is an error, unless the user has named only its host and the port
-    /// has never been open.
-    fn close(&mut self, cause: &str) -> io::Result<()> {
-        let refused = format!(": {}", io::Error::from(io::ErrorKind::ConnectionRefused));
-        let address = cause.to_lowercase().split_once(&refused).and_then(|(address, _)| address.parse().ok());
-        let Some(address) = address.filter(|it| !self.access.allowed.contains(it) && !self.reached.contains(it)) else {
-            return Err(io::Error::other(format!("cannot connect to the server at {cause}")));
-        };
+    /// An `address` has refused a connection. That is an error, unless the user has named only its host and the port has never
+    /// been open.
+    fn close(&mut self, address: Address) -> io::Result<()> {
+        if self.access.allowed.contains(&address) || self.reached.contains(&address) {
+            return Err(cannot_connect(&format!("{address}: {}", io::Error::from(io::ErrorKind::ConnectionRefused))));
+        }
         self.access.open.remove(&address);
         self.access.closed.insert(address);
         self.locks.release();
@@ -216,6 +224,11 @@ impl<'a> Gateway<'a> {
         }
         Ok(())
     }
+}
+
+/// `cause` has the address of a server, and the error.
+fn cannot_connect(cause: &str) -> io::Error {
+    io::Error::other(format!("cannot connect to the server at {cause}"))
 }
 
 /// The processes that listen at `address`, as far as they can be found. The simulator adds their descendants.

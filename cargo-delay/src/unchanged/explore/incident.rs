@@ -7,6 +7,7 @@ use super::{
 };
 use delay_driver::{
     execution::Execution,
+    need::Halt,
     pins::{Incident, Missing, Staged},
 };
 use delay_formats::{protocol::PinState, trace::Trace};
@@ -15,7 +16,7 @@ use std::io;
 
 impl Session {
     /// Replays the `incident` of a `trace`, and searches around it if the trace has a failure that the replay does not show.
-    pub(super) fn stage(&mut self, incident: &Incident, trace: &Trace) -> io::Result<Staged> {
+    pub(super) fn stage(&mut self, incident: &Incident, trace: &Trace) -> Result<Staged, Halt> {
         let before = self.driver.budget;
         let has_real_sleeps = incident.schedule.settings.has(Switch::RealSleeps);
         if has_real_sleeps {

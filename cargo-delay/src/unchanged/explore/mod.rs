@@ -13,10 +13,10 @@ mod gateway;
 mod incident;
 mod lazy_names;
 mod lookahead;
+mod needs;
 mod pasted_test;
 mod plain_run;
 mod profile;
-mod real_children;
 mod saved_directory;
 mod saved_incident;
 mod server;
@@ -33,7 +33,6 @@ use crate::suite::job::Job;
 use delay_formats::protocol::{
     self, Command, Emitter, ErrorKind, Event, Finished, Overrides, Progress, REQUEST_ENV, Request, Started, Verdict,
 };
-use real_children::NeedsRealChildren;
 use session::{Ended, Session};
 use std::{env, io, path::PathBuf, process::ExitCode, time::Instant};
 
@@ -44,13 +43,14 @@ pub(crate) fn run(job: &str) -> io::Result<ExitCode> {
     let (emitter, started) = (&*Box::leak(Box::new(Emitter::from_env())), Instant::now());
     if let Some((trace, arguments)) = &job.attach {
         let scratch = tempfile::tempdir()?;
-        return Session::start(job, emitter, &Overrides::default(), scratch.path())?.attach(trace, arguments);
+        let mut session = Session::start(job, emitter, &Overrides::default(), scratch.path())?;
+        return session.attach(trace, arguments).map_err(needs::as_error);
     }
     let (file, line) = (job.file.clone(), job.line);
     emitter.send(Event::Started(Started { version: protocol::VERSION, test: job.path.clone(), file, line }));
     let invalid =
         |error: io::Error| Ended::new(Verdict::Error { kind: ErrorKind::Invalid, message: error.to_string() }, "");
-    let (Ended { verdict, details, summary }, Progress { executions, steps, .. }) =
+    let (Ended { verdict, details, summary, .. }, Progress { executions, steps, .. }) =
         serve(job, emitter).unwrap_or_else(|error| (invalid(error), Progress::default()));
     let (code, elapsed_ms) = (u8::from(!verdict.is_success()), started.elapsed().as_millis() as u64);
     emitter.send(Event::Finished(Finished {
@@ -81,16 +81,13 @@ fn serve(job: &'static Job, emitter: &'static Emitter) -> io::Result<(Ended, Pro
         Command::Replay { trace } => session.replay(trace.as_ref()),
         Command::Follow { trace, to } => session.follow(trace.as_ref(), to.as_ref()),
         Command::Test | Command::Reach | Command::Check { .. } => {
-            let mut ended = session.test();
-            if let Some(why) = ended.as_ref().err().and_then(NeedsRealChildren::reason) {
-                session = session.with_real_children(why, &overrides)?;
-                ended = session.test();
-            }
+            let ended;
+            (session, ended) = session.test_with_needs(&overrides)?;
             ended
         }
     };
-    let ended = match ended {
-        Err(error) if error.kind() == io::ErrorKind::Interrupted => session.inconclusive(&error.to_string()),
+    let ended = match ended.map_err(needs::as_error) {
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => session.not_explored(&error.to_string()),
         ended => ended?,
     };
     Ok((ended, session.driver.runner.progress))

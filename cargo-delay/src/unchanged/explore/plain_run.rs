@@ -7,12 +7,13 @@ use super::{
     connection::TemporaryDirectory,
     server::{self, OUTPUT_BYTES_MAX, Server},
     session::Session,
-    user_files::{Next, permission_note},
+    user_files::permission_note,
 };
 use crate::run::{family::Family, outcome::is_sigkill};
 use delay_driver::{
     driver::Runner as _,
     execution::{Execution, out_of_memory},
+    need::{Halt, Need},
 };
 use delay_formats::{
     memory::KILLED,
@@ -83,7 +84,7 @@ impl PlainRun {
 
 impl Session {
     /// Runs the test outside the simulator, and gives up after the `patience`. The test reaches only the named servers.
-    pub(super) fn run_plainly(&mut self, patience: Duration, is_shown: bool) -> io::Result<PlainRun> {
+    pub(super) fn run_plainly(&mut self, patience: Duration, is_shown: bool) -> Result<PlainRun, Halt> {
         loop {
             if self.driver.runner.is_interrupted() {
                 return Ok(PlainRun { end: Plain::GoesOn(Duration::ZERO), execution: Execution::default() });
@@ -96,7 +97,8 @@ impl Session {
             let run = self.try_plainly(patience);
             self.driver.runner.renew_deadline();
             let PlainRun { end, mut execution } = run?;
-            if self.driver.runner.settle(&mut execution)? == Next::GoOn {
+            let need = self.driver.runner.files.reset()?.or_else(|| Need::of(&execution));
+            if need.map(|need| self.driver.runner.grant(need, &mut execution)).transpose()?.flatten().is_none() {
                 if is_shown {
                     io::stdout().write_all(&execution.output)?;
                 }

@@ -5,10 +5,9 @@ use super::{
     gateway::Gateway,
     lazy_names::LazyNames,
     lookahead::Lookahead,
-    real_children::NeedsRealChildren,
     sharing,
     symptom::symptom,
-    user_files::{self, Next, UserFiles},
+    user_files::{self, UserFiles},
 };
 use crate::{
     suite::job::{JOB_ENV, Job},
@@ -18,6 +17,7 @@ use delay_binaries::constants::Constants;
 use delay_driver::{
     driver::Runner,
     execution::{Execution, Failure, Shortcut},
+    need::{Grant, Halt, Need, Restart},
 };
 use delay_formats::{
     numbers::count,
@@ -144,43 +144,60 @@ impl Server {
         )
     }
 
-    /// Runs a `schedule`. If the schedule asks for a server or for files, provides those and runs the schedule again.
-    fn execute(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
+    /// Runs a `schedule`, and runs it again after each need that it is granted.
+    fn execute(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> Result<Execution, Halt> {
+        loop {
+            let (mut execution, need) = self.attempt(schedule, limits, allowed)?;
+            for Database { name, exists } in sharing::databases(&execution) {
+                self.emitter.send(Event::Database { name, exists });
+            }
+            match need.map(|need| self.grant(need, &mut execution)).transpose()?.flatten() {
+                Some(Restart::Schedule) => self.gateway.learn(&execution)?,
+                // The execution may have left half of its work on a server.
+                Some(_) => self.prepare_servers(true)?,
+                None => return Ok(self.gateway.finish(&execution).map(|()| execution)?),
+            }
+        }
+    }
+
+    /// Runs a `schedule` once, and returns what it needs, if anything.
+    fn attempt(
+        &mut self,
+        schedule: &Schedule,
+        limits: Limits,
+        allowed: &[Shortcut],
+    ) -> io::Result<(Execution, Option<Need>)> {
         let (binary, limits) = self.way(schedule, limits, allowed);
         let ahead = self.lookahead.as_mut().and_then(|it| it.take(schedule, limits));
-        let (is_ahead, mut next) = (ahead.is_some(), Next::GoOn);
-        let mut execution = if let Some(execution) = ahead {
-            execution
+        let is_ahead = ahead.is_some();
+        let (mut execution, need_of_files) = if let Some(execution) = ahead {
+            (execution, None)
         } else {
             self.prepare_servers(limits.is_narrated)?;
             let _turn = self.files.uses_shared_directory().then(|| self.take_turn()).transpose()?;
             self.files.begin()?;
-            let mut execution = self.ask(&binary, schedule, limits)?;
-            next = self.settle(&mut execution)?;
-            execution
+            (self.ask(&binary, schedule, limits)?, self.files.reset()?)
         };
-        for Database { name, exists } in sharing::databases(&execution) {
-            self.emitter.send(Event::Database { name, exists });
-        }
-        if next == Next::Restart {
-            self.prepare_servers(true)?;
-        }
-        if next == Next::Restart || self.gateway.grant(&execution)? {
-            return self.execute(schedule, limits, allowed);
-        }
         execution.shortcuts.extend(execution.has(Fact::IsFromKeptStart).then_some(Shortcut::KeptStart));
         execution.shortcuts.extend(is_ahead.then_some(Shortcut::Cores));
         execution.shortcuts.extend((binary != self.job.binary).then_some(Shortcut::FastBuild));
-        Ok(execution)
+        let need = need_of_files.or_else(|| Need::of(&execution));
+        Ok((execution, need))
     }
 
-    /// Prepares the files for the run after this `execution`, and ends the test's processes if their places are outdated.
-    pub(super) fn settle(&mut self, execution: &mut Execution) -> io::Result<Next> {
-        let next = self.files.settle(execution)?;
-        if next == Next::Restart {
+    /// Grants the `need` of an `execution`, and returns how much has started again. `None` means that the need cannot be granted, so
+    /// the execution stands. A need that is not the server's to grant halts the search.
+    pub(super) fn grant(&mut self, need: Need, execution: &mut Execution) -> Result<Option<Restart>, Halt> {
+        let row = need.row();
+        let is_granted = match row.grant {
+            Grant::Access => self.gateway.grant(need)?,
+            Grant::Files => self.files.grant(&need, execution)?,
+            Grant::Settings(_) | Grant::Waiver | Grant::Runner => return Err(need.into()),
+        };
+        if is_granted && row.restart == Restart::Binary {
             (self.lookahead, self.processes) = Default::default();
         }
-        Ok(next)
+        Ok(is_granted.then_some(row.restart))
     }
 
     /// Has the process of a `binary` run a `schedule`. Starts that process with the present places if there is none.
@@ -221,15 +238,12 @@ impl Server {
 }
 
 impl Runner for Server {
-    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
+    fn run(&mut self, schedule: &Schedule, limits: Limits) -> Result<Execution, Halt> {
         self.run_quickly(schedule, limits, &[])
     }
 
-    fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> io::Result<Execution> {
+    fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, allowed: &[Shortcut]) -> Result<Execution, Halt> {
         let mut execution = self.execute(schedule, limits, allowed)?;
-        if let Some(why) = execution.ended_by(End::WantsRealChildren) {
-            NeedsRealChildren::check(&execution, why)?;
-        }
         if let Some(site) = execution.ended_by(End::TooManyThreads) {
             let place = self.names.get(self.job)?.place(site.parse().unwrap_or_default());
             let place = if place.is_empty() { place } else { format!("; they are started at {place}") };
@@ -308,7 +322,7 @@ impl Runner for Server {
 /// Moves the deadline of a test that waits for a `resource`. Fails if the user has asked for an early end.
 fn keep_waiting(resource: &str, emitter: &Emitter, request: Option<&Path>, terms: Option<&Terms>) -> io::Result<()> {
     if is_withdrawn(request) {
-        let text = format!("not explored: another test was using {resource}");
+        let text = format!("another test was using {resource}");
         return Err(io::Error::new(io::ErrorKind::Interrupted, text));
     }
     terms.inspect(|&terms| emitter.send(Event::Terms(terms.clone())));

@@ -6,9 +6,10 @@ use delay_binaries::names::Names;
 use delay_driver::{
     driver::{Driver, Runner as _, accepted::Accepted},
     execution::Execution,
+    need::Need,
 };
 use delay_formats::{
-    protocol::{Emitter, ErrorKind, Event, Overrides, Summary, Terms, Verdict},
+    protocol::{Emitter, ErrorKind, Overrides, Summary, Terms, Verdict},
     trace::pin::Pin,
 };
 use std::{io, mem, path::Path, rc::Rc};
@@ -20,11 +21,13 @@ pub(super) struct Ended {
     pub(super) details: String,
     /// The short form, if the details are more than one line.
     pub(super) summary: Option<Summary>,
+    /// Why the test was not explored, if it was not.
+    pub(super) obstacle: Option<String>,
 }
 
 impl Ended {
     pub(super) fn new(verdict: Verdict, details: &str) -> Self {
-        Self { verdict, details: details.to_owned(), summary: None }
+        Self { verdict, details: details.to_owned(), summary: None, obstacle: None }
     }
 }
 
@@ -49,8 +52,6 @@ pub(super) struct Session {
     pub(super) terms: Terms,
     pub(super) reported: Reported,
     pub(super) names: LazyNames,
-    /// True once the test has asked to go on in a later round.
-    pub(super) is_postponed: bool,
 }
 
 impl Session {
@@ -68,27 +69,22 @@ impl Session {
             driver.accepted.include_new_risks();
         }
         let names = driver.runner.names.clone();
-        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names, is_postponed: false })
+        Ok(Self { job, emitter, driver, terms, reported: Reported::default(), names })
     }
 
-    /// A session that knows nothing of this one's executions, and whose child processes are all real for the reason `why`.
-    pub(super) fn with_real_children(self, why: String, flags: &Overrides) -> io::Result<Self> {
+    /// A session that has been granted a further `need`, and knows nothing of this one's executions.
+    pub(super) fn anew_with(self, need: Need, flags: &Overrides) -> io::Result<Self> {
         let Self { job, emitter, driver, reported, .. } = self;
         let Server { scratch, request, terms, .. } = &driver.runner;
         let (scratch, request, terms) = (scratch.clone(), request.clone(), terms.clone());
+        let granted = driver.granted.iter().cloned().chain([need]).collect();
         // The old server has to give up its locks and its files first.
         drop(driver);
+        let reported = Reported { passed_pins: Vec::new(), ..reported };
         let mut new = Self { reported, ..Self::start(job, emitter, flags, &scratch)? };
-        (new.driver.runner.request, new.driver.runner.terms, new.driver.outside.real_children) =
-            (request, terms, Some(why));
+        (new.driver.runner.request, new.driver.runner.terms, new.driver.granted) = (request, terms, granted);
         new.driver.runner.renew_deadline();
         Ok(new)
-    }
-
-    /// Asks the runner to start the test again in a later round, after any better build that the test asks for.
-    pub(super) fn postpone(&mut self, hot_crates: Vec<String>, needs_fast_build: bool) {
-        self.is_postponed = true;
-        self.emitter.send(Event::Postponed { hot_crates, needs_fast_build });
     }
 
     /// Does `work` as if no finding were accepted.
@@ -118,6 +114,11 @@ impl Session {
         self.inconclusive_because(details.lines().next().unwrap_or_default(), details)
     }
 
+    /// The `OPEN` result of a test that no search has run for. `why` is one line, which advice may follow.
+    pub(super) fn not_explored(&self, why: &str) -> Ended {
+        Ended { obstacle: why.lines().next().map(str::to_owned), ..self.inconclusive(&format!("not explored: {why}")) }
+    }
+
     /// An `OPEN` result, or an error if the user denies those.
     pub(super) fn inconclusive_because(&self, cause: &str, details: &str) -> Ended {
         let verdict = if self.denies_inconclusive() && !self.driver.runner.is_interrupted() {
@@ -126,6 +127,6 @@ impl Session {
         } else {
             Verdict::Unfinished
         };
-        Ended { verdict, details: details.to_owned(), summary: Some(cause.to_owned().into()) }
+        Ended { verdict, details: details.to_owned(), summary: Some(cause.to_owned().into()), obstacle: None }
     }
 }

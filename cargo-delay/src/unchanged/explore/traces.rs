@@ -8,6 +8,7 @@ use super::{
 };
 use delay_driver::{
     execution::{Execution, Outcome},
+    need::Halt,
     pins::Staged,
     search::minimise::Finding,
 };
@@ -76,7 +77,7 @@ impl Session {
         Ok(path)
     }
 
-    pub(super) fn load_and_run(&mut self, path: &Path) -> io::Result<(Trace, Staged)> {
+    pub(super) fn load_and_run(&mut self, path: &Path) -> Result<(Trace, Staged), Halt> {
         let trace = pin::load(path).map_err(io::Error::other)?;
         let incident = incident_of(&trace)?;
         let schedule = &incident.schedule;
@@ -89,12 +90,12 @@ impl Session {
         }
         let staged = self.stage(&incident, &trace)?;
         if let Outcome::Unknown(why) = &staged.run.1.outcome {
-            return Err(io::Error::other(format!("the schedule has no verdict: {why}")));
+            return Err(io::Error::other(format!("the schedule has no verdict: {why}")).into());
         }
         Ok((trace, staged))
     }
 
-    pub(super) fn replay(&mut self, path: &Path) -> io::Result<Ended> {
+    pub(super) fn replay(&mut self, path: &Path) -> Result<Ended, Halt> {
         let (then, Staged { run: (schedule, execution), .. }) = self.load_and_run(path)?;
         let replayed = self.compare(&then, &schedule, &execution)?;
         self.emitter.send(Event::Replayed(replayed));
@@ -108,7 +109,7 @@ impl Session {
         then: &Trace,
         schedule: &Schedule,
         execution: &Rc<Execution>,
-    ) -> io::Result<Replayed> {
+    ) -> Result<Replayed, Halt> {
         let found = Finding::new(schedule.clone(), Rc::clone(execution), "");
         let neighbour = match execution.failure() {
             Some(_) => self.without_accepted(|it| it.driver.passing_neighbour(&found))?,
@@ -143,7 +144,7 @@ impl Session {
         Ok(Replayed { outcome, recorded, seen, report })
     }
 
-    pub(super) fn follow(&mut self, path: &Path, to: &Path) -> io::Result<Ended> {
+    pub(super) fn follow(&mut self, path: &Path, to: &Path) -> Result<Ended, Halt> {
         let (then, staged) = self.load_and_run(path)?;
         if let Some(state) = self.absence(&then, &staged)? {
             self.tell_pin(pin::name(&then), state, path);
@@ -174,10 +175,10 @@ impl Session {
     }
 
     /// Reports the pins that fail. If the test goes on, returns the schedules near the pins that have failed in other ways.
-    pub(super) fn replay_pins(&mut self) -> io::Result<Option<Vec<Schedule>>> {
+    pub(super) fn replay_pins(&mut self) -> Result<Option<Vec<Schedule>>, Halt> {
         let pins = pin::pins(&env::current_dir()?, &self.job.test_name());
         if let Some(error) = pins.errors.into_iter().next() {
-            return Err(io::Error::other(error));
+            return Err(io::Error::other(error).into());
         }
         let mut others = Vec::new();
         for pin in pins.pins {

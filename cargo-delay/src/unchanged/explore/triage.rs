@@ -6,17 +6,16 @@
 
 use super::{
     plain_run::{HANGS_AFTER, Plain, PlainRun},
-    real_children::NeedsRealChildren,
     session::{Ended, Session},
 };
 use delay_driver::{
     driver::{Runner as _, outside::refusal, shares::Work},
     execution::{Execution, Failure, Outcome},
+    need::{Halt, Need},
     search::{find_execution, minimise::confirm, strategies::Sampler},
 };
-use delay_formats::protocol::Event;
 use delay_sim::wire::{End, Fact, IDLE_STEPS, Pace, Schedule};
-use std::{io, mem, rc::Rc, time::Duration};
+use std::{mem, rc::Rc, time::Duration};
 
 /// Schedules to try before a test is taken to fail under all of them.
 const SAMPLES: u64 = 100;
@@ -72,9 +71,14 @@ fn is_stuck(execution: &Execution) -> bool {
     matches!(execution.failure(), Some(Failure::Deadlock | Failure::Endless))
 }
 
+/// Halts a test that has no verdict for the reason `why`, if its `first` execution has had simulated children.
+pub(super) fn ask_for_real_children(first: &Execution, why: &str) -> Result<(), Need> {
+    Need::real_children(first, &format!("with simulated children, {why}")).map_or(Ok(()), Err)
+}
+
 impl Session {
     /// A body that is stuck shows that in far fewer steps than a first schedule may take, and so within the time.
-    fn stuck_sooner(&mut self, default: &Schedule, first: &Execution) -> io::Result<Option<Rc<Execution>>> {
+    fn stuck_sooner(&mut self, default: &Schedule, first: &Execution) -> Result<Option<Rc<Execution>>, Halt> {
         if !first.has(Fact::Idles) || first.failure().is_some_and(|failure| failure != Failure::Endless) {
             return Ok(None);
         }
@@ -89,7 +93,7 @@ impl Session {
 
     /// The result of a test that was refused a connection. A plain run would show nothing more.
     fn refused(&self) -> Option<Ended> {
-        self.driver.outside.refusal.as_ref().map(|why| self.inconclusive(&format!("not explored: {why}")))
+        self.driver.outside.refusal.as_ref().map(|why| self.not_explored(why))
     }
 
     /// How long a plain run may take, after the default schedule has ended as `first`. A small budget does not shorten that.
@@ -104,46 +108,40 @@ impl Session {
         time.max(self.driver.budget.time.unwrap_or_default()).saturating_add(sleeps)
     }
 
-    /// The result of a test whose `default` schedule ends in this `failure` only with real sleeps. There is none if the test passes
-    /// under `cargo test`, since the simulator's own slowness may then be the cause.
-    pub(super) fn triage_real_time(&mut self, default: &Schedule, failure: &Execution) -> io::Result<Option<Ended>> {
+    /// The result of a test whose `default` schedule ends in this `failure` only with real sleeps. If the test passes under
+    /// `cargo test`, the simulator's own slowness may be the cause, so the test needs virtual sleeps.
+    pub(super) fn triage_real_time(&mut self, default: &Schedule, failure: &Execution) -> Result<Ended, Halt> {
         let run = self.run_plainly(self.patience(failure), false)?;
         let plainly = describe(&run.end, failure);
         let has_no_verdict = matches!(run.end, Plain::Refused(_) | Plain::OutOfMemory(_) | Plain::Stopped(_));
         if has_no_verdict || self.driver.runner.is_interrupted() {
-            return Ok(Some(self.inconclusive(&format!("not explored: {plainly}"))));
+            return Ok(self.not_explored(&plainly));
         }
         if run.end == Plain::Passes {
-            let text = "it fails when its sleeps take real time in the simulator, but not under `cargo test`; \
-                        does it depend on the speed of its server?";
-            self.emitter.send(Event::Warning { text: text.to_owned() });
-            self.driver.outside.distrusts_real_time = true;
-            return Ok(None);
+            return Err(Need::VirtualSleeps.into());
         }
         if let Some(doubt) = run.doubt(failure) {
-            return Ok(Some(
-                self.inconclusive(&format!("not explored: with real sleeps it fails, and {plainly}, {doubt}")),
-            ));
+            return Ok(self.not_explored(&format!("with real sleeps it fails, and {plainly}, {doubt}")));
         }
         self.driver.budget.pace = Pace::Sleeps;
         self.driver.budget.adapt_patience(failure.virtual_time());
         let origin = "found in the first schedule with real sleeps; it does not pass outside the simulator either";
-        self.minimise_and_fail(default, failure, origin).map(Some)
+        self.minimise_and_fail(default, failure, origin)
     }
 
-    pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> io::Result<Ended> {
+    pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> Result<Ended, Halt> {
         if let Some(ended) = self.refused() {
             return Ok(ended);
         }
         // A plain run would be stopped at the same call, and so would real children.
         if let Some(why) = first.ended_by(End::EndangersFiles) {
-            return Ok(self.inconclusive(&format!("not explored: {why}\n  {DISPOSABLE_PATHS}")));
+            return Ok(self.not_explored(&format!("{why}\n  {DISPOSABLE_PATHS}")));
         }
         if let Outcome::Unknown(why) = &first.outcome
             && first.end != End::Cut
             && !self.driver.runner.is_interrupted()
         {
-            NeedsRealChildren::check(first, &format!("with simulated children, {why}"))?;
+            ask_for_real_children(first, why)?;
         }
         let shorter = self.stuck_sooner(default, first)?;
         let first = shorter.as_deref().unwrap_or(first);
@@ -159,7 +157,7 @@ impl Session {
             Outcome::Unknown(why)
                 if first.has(Fact::HasNodes) || matches!(first.end, End::PortIsTaken | End::WantsRealPorts) =>
             {
-                return Ok(self.inconclusive(&format!("not explored: {why}")));
+                return Ok(self.not_explored(why));
             }
             // A test with nodes is written for the simulator.
             _ if first.has(Fact::HasNodes) => {
@@ -182,12 +180,12 @@ impl Session {
         let is_finding = first.failure().is_some();
         let plainly = describe(plain, first);
         if matches!(plain, Plain::Refused(_)) {
-            return Ok(self.inconclusive(&format!("not explored: {plainly}")));
+            return Ok(self.not_explored(&plainly));
         }
         let hangs_too = matches!(plain, Plain::GoesOn(_)) && !self.driver.runner.is_interrupted() && is_stuck(first);
         let fails_too = *plain == Plain::Fails || hangs_too;
         if fails_too && let Some(doubt) = self.doubt_about_failure(default, first, &run)? {
-            return Ok(self.inconclusive(&format!("not explored: {doubt}")));
+            return Ok(self.not_explored(&doubt));
         }
         let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
             _ if is_finding && fails_too => {
@@ -203,7 +201,7 @@ impl Session {
             }
             (_, None) => format!("no simulated schedule passes ({})", self.title(default)?),
         };
-        self.conclude_triage(default, first, longer.clone(), plain, &format!("not explored: {why}; {plainly}"))
+        self.conclude_triage(default, first, longer.clone(), plain, &format!("{why}; {plainly}"))
     }
 
     /// Why the test may pass under `cargo test`, although neither its `first` execution nor its plain `run` has passed.
@@ -212,7 +210,7 @@ impl Session {
         default: &Schedule,
         first: &Execution,
         run: &PlainRun,
-    ) -> io::Result<Option<String>> {
+    ) -> Result<Option<String>, Halt> {
         let plainly = describe(&run.end, first);
         if let Some(doubt) = run.doubt(first) {
             let title = if first.failure().is_some() { format!(" ({})", self.title(default)?) } else { String::new() };
@@ -235,22 +233,22 @@ impl Session {
         first: &Execution,
         longer: Option<Rc<Execution>>,
         plain: &Plain,
-        statement: &str,
-    ) -> io::Result<Ended> {
+        why: &str,
+    ) -> Result<Ended, Halt> {
         // The plain run, or a child process of the first execution, may have left files.
         let again =
             if *plain == Plain::Fails && longer.is_none() { Some(self.driver.run_to_end(default)?) } else { longer };
         if again.is_some_and(|again| again.failure().is_some() && again.outcome != first.outcome) {
-            return Ok(self.inconclusive(&format!("{statement}, perhaps due to files left by the first run")));
+            return Ok(self.not_explored(&format!("{why}, perhaps due to files left by the first run")));
         }
         if *plain == Plain::Fails {
-            return Ok(Ended::new(self.failure_verdict(), statement));
+            return Ok(Ended::new(self.failure_verdict(), &format!("not explored: {why}")));
         }
         if matches!(plain, Plain::Stopped(_)) {
-            return Ok(self.inconclusive(&format!("{statement}\n  {DISPOSABLE_PATHS}")));
+            return Ok(self.not_explored(&format!("{why}\n  {DISPOSABLE_PATHS}")));
         }
-        Ok(self.inconclusive(&format!(
-            "{statement}\n  `skip` in the settings file leaves such a test to `cargo test` (see \"The tests you have\" in the guide)"
+        Ok(self.not_explored(&format!(
+            "{why}\n  `skip` in the settings file leaves such a test to `cargo test` (see \"The tests you have\" in the guide)"
         )))
     }
 }

@@ -1,13 +1,14 @@
 //! Has the driver explore a test, and turns what comes of that into the test's result.
 
 use super::{
-    real_children::NeedsRealChildren,
     session::{Ended, Session},
+    triage::ask_for_real_children,
 };
 use crate::unchanged::settings_file::FILE;
 use delay_driver::{
     driver::Runner as _,
     execution::Execution,
+    need::{Halt, Need},
     phases,
     phases::alone,
     result::statement::Statement,
@@ -22,9 +23,6 @@ use std::{env, io, slice, time::UNIX_EPOCH};
 /// Internal, for `benches/simulator/strategies.py`: names of strategies, with commas. Each runs alone, in place of the search.
 const STRATEGIES_ENV: &str = "CARGO_DELAY_STRATEGIES";
 
-const NO_TIME: &str = "not explored: the run had no time left for this test (see --run-budget)";
-const NOT_OPTIMISED: &str = "not explored: the run has ended before the code of the test was optimised";
-
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then
 /// valid, and runs that follow each other mostly save the same traces.
 fn start_date() -> u64 {
@@ -33,10 +31,10 @@ fn start_date() -> u64 {
 
 impl Session {
     /// Runs the default schedule, the test's pins, and then the searches.
-    pub(super) fn test(&mut self) -> io::Result<Ended> {
+    pub(super) fn test(&mut self) -> Result<Ended, Halt> {
         // The second pass begins anew, so it would get no further than the first.
         if self.job.turn.is_some_and(|turn| turn.has_passed && turn.share() <= turn.spent) {
-            return Ok(self.inconclusive(NO_TIME));
+            return Ok(self.not_explored(&Need::MoreTime.row().note.unwrap_or_default()));
         }
         let settings = self.requested_settings()?;
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
@@ -51,8 +49,7 @@ impl Session {
         self.driver.budget.may_ask_for_fast_build = !self.job.was_postponed && self.driver.runner.fast_build.is_none();
         let hot_crates = self.hot_crates(&survey.first)?;
         if !hot_crates.is_empty() {
-            self.postpone(hot_crates, false);
-            return Ok(self.inconclusive(NOT_OPTIMISED));
+            return Err(Need::OptimisedCrates(hot_crates).into());
         }
         // While the test has waited for its server, the others have used up some of the run's time.
         if let Some(turn) = self.job.turn.filter(|_| self.driver.runner.gateway.used().next().is_some()) {
@@ -65,14 +62,6 @@ impl Session {
             phases::explore(driver, survey)
         };
         let mut explored = explore(&mut self.driver, &mut survey);
-        if let Err(Stop::FailsInRealTime(schedule, failure)) = &explored
-            && self.reported.origins.is_empty()
-        {
-            match self.triage_real_time(schedule, failure)? {
-                Some(ended) => return Ok(ended),
-                None => explored = explore(&mut self.driver, &mut survey),
-            }
-        }
         while let Err(Stop::Failed(finding)) = &explored {
             self.blame_pins(finding)?;
             if !self.add_failure(finding)? {
@@ -89,7 +78,9 @@ impl Session {
             self.emitter.send(Event::Warning { text: self.describe(divergence)? });
         }
         match explored {
-            Err(Stop::Error(error)) if error.kind() != io::ErrorKind::Interrupted => Err(error),
+            Err(Stop::Halted(halt)) if !matches!(&halt, Halt::Error(it) if it.kind() == io::ErrorKind::Interrupted) => {
+                Err(halt)
+            }
             _ if !self.reported.origins.is_empty() => {
                 if self.job.policy.wants_all_findings {
                     self.report_risks(&survey.risks)?;
@@ -107,16 +98,13 @@ impl Session {
 
     /// The settings that the user has asked for, without the checks of memory if this binary cannot have them.
     fn requested_settings(&self) -> io::Result<Settings> {
-        let mut settings =
+        let settings =
             Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
-        if self.driver.outside.real_children.is_some() {
-            settings.real_binaries = vec![Settings::ALL_BINARIES.to_owned()];
-        }
         Ok(Risk::excluded(Risk::MEMORY.iter().filter(|_| self.job.memory_obstacle.is_some()), &settings))
     }
 
     /// Turns the first risk that a pin has recorded into a failure of the test.
-    fn fail_for_pinned_risk(&mut self, survey: &mut Survey) -> io::Result<()> {
+    fn fail_for_pinned_risk(&mut self, survey: &mut Survey) -> Result<(), Halt> {
         for at in 0..survey.risks.len() {
             if self.reported.origins.is_empty() && self.blame_pins(&survey.risks[at])? {
                 let Finding { schedule, execution, origin, .. } = survey.risks.remove(at);
@@ -127,7 +115,7 @@ impl Session {
     }
 
     /// Leaves the test open, and gives the number of each strategy's first failing schedule.
-    fn measure_strategies(&mut self, survey: &Survey, names: &str) -> io::Result<Ended> {
+    fn measure_strategies(&mut self, survey: &Survey, names: &str) -> Result<Ended, Halt> {
         let mut counts = Vec::new();
         for name in names.split(',') {
             let found = alone::first_failure(&mut self.driver, survey, name)?;
@@ -136,28 +124,27 @@ impl Session {
         Ok(self.inconclusive(&format!("only measured, because {STRATEGIES_ENV} is set: {}", counts.join(" "))))
     }
 
-    fn stopped(&mut self, stop: Stop) -> io::Result<Ended> {
+    fn stopped(&mut self, stop: Stop) -> Result<Ended, Halt> {
         match stop {
             Stop::Failed(finding) => self.add_failure(&finding).map(|_| self.failed()),
-            Stop::Unconfirmed(why) => self.unconfirmed(&why),
+            Stop::Unconfirmed(why) => Ok(self.unconfirmed(&why)?),
             Stop::DefaultFailsLater(execution) => {
                 let cause = self.cause_of_later_failure(&execution);
-                Ok(self.inconclusive(&format!("not explored: it passes at first and fails when run again; {cause}")))
+                Ok(self.not_explored(&format!("it passes at first and fails when run again; {cause}")))
             }
-            Stop::DefaultDoesNotPass(schedule, execution) | Stop::FailsInRealTime(schedule, execution) => {
+            Stop::DefaultDoesNotPass(schedule, execution) => {
                 let ended = self.triage(&schedule, &execution)?;
                 // Real children would be stopped before their first change to a file.
-                let is_open = matches!(ended.verdict, Verdict::Unfinished | Verdict::Error { .. })
-                    && execution.end != End::EndangersFiles
-                    && !execution.has(Fact::ChangesView);
-                if let Some(cause) =
-                    ended.details.lines().next().filter(|_| is_open && !self.driver.runner.is_interrupted())
+                let changes_files = execution.end == End::EndangersFiles || execution.has(Fact::ChangesView);
+                if let Some(why) = &ended.obstacle
+                    && !changes_files
+                    && !self.driver.runner.is_interrupted()
                 {
-                    let cause = cause.trim_start_matches("not explored: ");
-                    NeedsRealChildren::check(&execution, &format!("with simulated children, {cause}"))?;
+                    ask_for_real_children(&execution, why)?;
                 }
                 Ok(ended)
             }
+            Stop::FailsInRealTime(schedule, execution) => self.triage_real_time(&schedule, &execution),
             Stop::RacesEarly(finding, why) => {
                 self.report_risks(slice::from_ref(&finding))?;
                 let open = self.inconclusive(&format!("{}; apart from that, not explored: {why}", finding.origin));
@@ -167,11 +154,7 @@ impl Session {
                     Ended { verdict: self.risk_verdict(&finding), ..open }
                 })
             }
-            Stop::Postponed { needs_fast_build } => {
-                self.postpone(Vec::new(), needs_fast_build);
-                Ok(self.inconclusive(if needs_fast_build { NOT_OPTIMISED } else { NO_TIME }))
-            }
-            Stop::Error(error) => Err(error),
+            Stop::Halted(halt) => Err(halt),
         }
     }
 
@@ -194,9 +177,9 @@ impl Session {
     }
 
     /// The result of a test whose searches have found risks at most.
-    fn conclude(&mut self, mut survey: Survey) -> io::Result<Ended> {
+    fn conclude(&mut self, mut survey: Survey) -> Result<Ended, Halt> {
         if survey.is_postponed {
-            self.postpone(Vec::new(), false);
+            self.postpone(&Need::MoreTime);
         }
         let policy = &self.job.policy;
         let wants_checks = policy.settings.parse().is_ok_and(|settings: Settings| settings.checks_memory());
@@ -225,7 +208,7 @@ impl Session {
         }
         survey.risks.sort_by(|a, b| a.risks.cmp(&b.risks));
         let Some(first) = survey.risks.first() else {
-            return Ok(Ended { verdict: Verdict::Passed, details, summary: Some(summary) });
+            return Ok(Ended { verdict: Verdict::Passed, details, summary: Some(summary), obstacle: None });
         };
         self.report_risks(&survey.risks)?;
         let mut summary = statement.summary_beside_risk();
@@ -234,6 +217,7 @@ impl Session {
             verdict: self.risk_verdict(first),
             details: format!("{}\napart from this risk, {details}", first.origin),
             summary: Some(summary),
+            obstacle: None,
         })
     }
 }

@@ -13,12 +13,13 @@
 //! - [`search`] runs the schedules that the strategies choose, and minimises one that fails.
 //! - [`driver`] runs single schedules within a budget, and holds what all searches of a test share.
 //! - `oracle` compares the outcome of racing calls with those of their serial orders.
-//! - [`risk`] lists the harsher conditions.
+//! - [`risk`] lists the harsher conditions, and [`need`] what a test may have to be granted.
 //! - [`execution`] holds what the simulator reports about one schedule.
 
 pub mod driver;
 pub mod execution;
 mod judge;
+pub mod need;
 mod oracle;
 pub mod phases;
 pub mod pins;

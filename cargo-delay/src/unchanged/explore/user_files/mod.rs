@@ -12,11 +12,11 @@ mod view;
 
 use super::sharing::{Mode, lock_file, wait_for_lock};
 use crate::{suite::job::Job, unchanged::build::fast};
-use delay_driver::execution::Execution;
+use delay_driver::{execution::Execution, need::Need};
 use delay_formats::settings_file::shows_refused_change;
 use delay_sim::{
     places::{
-        Places, SETTING, decode_path, moved,
+        Places, SETTING, moved,
         view::{View, Wanted},
     },
     wire::{End, mix_bytes},
@@ -33,14 +33,6 @@ use view::PrivateView;
 
 /// The temporary directories that all programs use, beside `$XDG_RUNTIME_DIR`.
 const SHARED_DIRECTORIES: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
-
-/// What to do after an execution.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Next {
-    GoOn,
-    /// The places have changed. The test binary has to start anew, and to run the schedule again.
-    Restart,
-}
 
 /// The places of one test, and its view.
 pub(super) struct UserFiles {
@@ -143,44 +135,37 @@ impl UserFiles {
         if self.uses_shared_directory() { records::forget(&self.places.records) } else { Ok(()) }
     }
 
-    /// Undoes what an `execution` has done to the view, and provides what the execution was stopped for. If nothing can make the test
-    /// safe, ends the execution with `End::EndangersFiles`, which makes the result `OPEN`.
-    pub(super) fn settle(&mut self, execution: &mut Execution) -> io::Result<Next> {
+    /// Undoes what the last execution has done to the files. If that fails for the view, the test needs to do without one.
+    pub(super) fn reset(&mut self) -> io::Result<Option<Need>> {
         if self.uses_shared_directory() {
             records::remove_created(&self.places.records)?;
         }
-        let mut next = Next::GoOn;
-        if let Some(Err(error)) = self.view.as_mut().map(PrivateView::reset) {
-            self.give_up_view(&error);
-            next = Next::Restart;
-        }
-        match self.grant(execution) {
-            Some(Ok(())) => next = Next::Restart,
-            Some(Err(why)) => (execution.end, execution.end_text) = (End::EndangersFiles, why),
-            None => {}
-        }
-        if next == Next::Restart {
-            self.save()?;
-        }
-        Ok(next)
+        let Some(Err(error)) = self.view.as_mut().map(PrivateView::reset) else { return Ok(None) };
+        self.give_up_view(&error);
+        Ok(Some(Need::NoView))
     }
 
-    /// Provides what an `execution` was stopped for, or says why that is impossible. `None` if it was not stopped for a file.
-    fn grant(&mut self, execution: &Execution) -> Option<Result<(), String>> {
-        Some(match execution.end {
-            End::WantsCopy => self.extend_view(&execution.end_text.parse().ok()?),
-            End::WantsRelease => {
-                self.places.released.push(decode_path(&execution.end_text)?);
+    /// Grants the `need` of an `execution` for files, and returns whether that was possible. If nothing can make the test safe, ends
+    /// the execution with `End::EndangersFiles`, which makes the result `OPEN`.
+    pub(super) fn grant(&mut self, need: &Need, execution: &mut Execution) -> io::Result<bool> {
+        let granted = match need {
+            Need::PrivateCopy(wanted) => self.extend_view(wanted),
+            Need::NoView => Ok(()),
+            Need::RealDirectory(directory) => {
+                self.places.released.push(directory.clone());
                 self.drop_view();
                 Ok(())
             }
-            End::WantsBuildPaths if !mem::replace(&mut self.places.shows_build_paths, true) => Ok(()),
-            End::WantsBuildPaths => Err(format!(
+            Need::BuildPaths(_) if !mem::replace(&mut self.places.shows_build_paths, true) => Ok(()),
+            Need::BuildPaths(path) => Err(format!(
                 "a child process would start {}, and find no build there or an outdated one; let the test start it, or use `CARGO_BIN_EXE_<name>` for a binary",
-                self.places.shown(&decode_path(&execution.end_text)?)
+                self.places.shown(path)
             )),
-            _ => return None,
-        })
+            _ => return Ok(false),
+        };
+        let Err(why) = granted else { return self.save().map(|()| true) };
+        (execution.end, execution.end_text) = (End::EndangersFiles, why);
+        Ok(false)
     }
 
     fn extend_view(&mut self, wanted: &Wanted) -> Result<(), String> {

@@ -1,7 +1,7 @@
 //! The private view on small trees of real files, with `find` as the judge of what a tree holds.
 
-use super::{Next, UserFiles};
-use delay_driver::execution::Execution;
+use super::UserFiles;
+use delay_driver::{execution::Execution, need::Need};
 use delay_sim::{
     places::{
         Places, encode_path,
@@ -62,15 +62,15 @@ impl Run {
     fn want(&mut self, path: &str, extent: Extent) -> Option<String> {
         let end_text = Wanted { path: self.real(path), extent }.to_string();
         let mut execution = Execution { end: End::WantsCopy, end_text, ..Execution::default() };
-        let next = self.files.settle(&mut execution).unwrap();
-        assert_eq!(next == Next::Restart, execution.end == End::WantsCopy);
+        let is_granted = self.files.grant(&Need::of(&execution).unwrap(), &mut execution).unwrap();
+        assert_eq!(is_granted, execution.end == End::WantsCopy);
         execution.ended_by(End::EndangersFiles).map(str::to_owned)
     }
 
     /// Settles an execution that has run a `script` in the view of `data`.
     fn execute(&mut self, script: &str) {
         shell(&self.copied("data"), script);
-        assert_eq!(self.files.settle(&mut Execution::default()).unwrap(), Next::GoOn, "{script}");
+        assert_eq!(self.files.reset().unwrap(), None, "{script}");
     }
 }
 
@@ -144,7 +144,7 @@ fn only_recorded_files_are_removed_from_a_released_directory() {
     let shared = run.real("other");
     run.files.places.shared.push(shared.clone());
     let mut execution = Execution { end: End::WantsRelease, end_text: encode_path(&shared), ..Execution::default() };
-    assert_eq!(run.files.settle(&mut execution).unwrap(), Next::Restart);
+    assert!(run.files.grant(&Need::of(&execution).unwrap(), &mut execution).unwrap());
     run.files.begin().unwrap();
     shell(
         &shared,
@@ -154,7 +154,7 @@ fn only_recorded_files_are_removed_from_a_released_directory() {
     for (name, path) in ["0", "1", "2", "3", "4.tree", "5", "6", "7"].into_iter().zip(paths) {
         symlink(shared.join(path), run.files.places.records.join(name)).unwrap();
     }
-    assert_eq!(run.files.settle(&mut Execution::default()).unwrap(), Next::GoOn);
+    assert_eq!(run.files.reset().unwrap(), None);
     assert_eq!(shell(&shared, "find . ../data/a | LC_ALL=C sort"), ".\n../data/a\n./d\n./mixed\n./mixed/foreign\n");
 }
 

@@ -2,7 +2,7 @@
 
 use delay_formats::protocol::Shard;
 use delay_sim::wire::{Explorer, Limits, Pace, mix};
-use std::time::Duration;
+use std::{fmt, time::Duration};
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
 
@@ -166,13 +166,13 @@ impl Budget {
     }
 
     /// The option that would let the search complete its baseline.
-    pub(crate) fn limiting_option(&self) -> &'static str {
+    pub(crate) fn limiting_option(&self) -> Limit {
         match (self.time, self.samples) {
-            _ if self.max_delays == Some(0) => "--max-delays",
-            _ if self.is_limited_by_run() => "--run-budget",
-            (None, Some(_)) => "--samples",
-            (Some(_), Some(_)) => "--budget and --samples",
-            (_, None) => "--budget",
+            _ if self.max_delays == Some(0) => Limit::MaxDelays,
+            _ if self.is_limited_by_run() => Limit::RunBudget,
+            (None, Some(_)) => Limit::Samples,
+            (Some(_), Some(_)) => Limit::BudgetAndSamples,
+            (_, None) => Limit::Budget,
         }
     }
 
@@ -194,6 +194,27 @@ impl Budget {
     }
 }
 
+/// The options that end a search. Each is displayed as the user writes it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Limit {
+    MaxDelays,
+    RunBudget,
+    Samples,
+    BudgetAndSamples,
+    Budget,
+}
+
+impl fmt::Display for Limit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::MaxDelays => "--max-delays",
+            Self::RunBudget => "--run-budget",
+            Self::Samples => "--samples",
+            Self::BudgetAndSamples => "--budget and --samples",
+            Self::Budget => "--budget",
+        })
+    }
+}
 #[cfg(test)]
 mod tests {
     use super::*;

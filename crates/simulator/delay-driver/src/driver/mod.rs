@@ -15,6 +15,7 @@ use crate::{
         shortcuts::Shortcuts,
     },
     execution::{Execution, Shortcut, request_names::name_requests, signature::KnownFailures},
+    need::{Halt, Need},
     oracle::Oracle,
 };
 use delay_formats::coverage::{ConditionStatus, Conditions};
@@ -45,10 +46,10 @@ const NOT_SIMULATED: &str = "the simulator has not seen the test run. Does the t
 /// Runs one schedule of a test at a time.
 pub trait Runner {
     /// Runs the test under `schedule`. The driver fills in the outcome.
-    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution>;
+    fn run(&mut self, schedule: &Schedule, limits: Limits) -> Result<Execution, Halt>;
 
     /// As [`Self::run`], but may use the `allowed` shortcuts. The execution lists those that it has used.
-    fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, _allowed: &[Shortcut]) -> io::Result<Execution> {
+    fn run_quickly(&mut self, schedule: &Schedule, limits: Limits, _allowed: &[Shortcut]) -> Result<Execution, Halt> {
         self.run(schedule, limits)
     }
 
@@ -103,6 +104,8 @@ pub struct Driver<R: ?Sized = dyn Runner> {
     /// Set once a passing schedule has done something else when it was run again.
     pub divergence: Option<Divergence>,
     pub outside: Outside,
+    /// The needs for which the exploration has begun anew.
+    pub granted: Vec<Need>,
     /// The `sometimes!` conditions that are written in the test, or that any execution has evaluated.
     pub conditions: Conditions,
     /// The default schedule, once it has passed. Each search begins with that schedule, and need not run it again.
@@ -143,6 +146,7 @@ impl<R: Runner> Driver<R> {
             passing: None,
             divergence: None,
             outside: Outside::default(),
+            granted: Vec::new(),
             conditions: Conditions::default(),
             default: None,
             probes: HashMap::new(),
@@ -168,7 +172,7 @@ impl Driver {
     }
 
     /// Runs a schedule, and judges its execution without comparing it with serial orders or excusing it.
-    pub(crate) fn execute(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
+    pub(crate) fn execute(&mut self, schedule: &Schedule, limits: Limits) -> Result<Execution, Halt> {
         let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
         let Self { shortcuts, runner, .. } = self;
         let runner =
@@ -203,7 +207,7 @@ impl Driver {
     }
 
     /// Runs a schedule and judges its execution.
-    pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Rc<Execution>> {
+    pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> Result<Rc<Execution>, Halt> {
         let mut execution = self.execute(schedule, limits)?;
         for Evaluation { place, name, held_after } in execution.evaluations() {
             let status = if held_after.is_some() { ConditionStatus::Held } else { ConditionStatus::NeverTrue };
@@ -215,7 +219,7 @@ impl Driver {
         let is_race_serial = self.judge_race(schedule, &mut execution)?;
         let execution = self.set_aside_if_excused(schedule, execution, is_race_serial, limits)?;
         if execution.passes() && !execution.has(Fact::HasBody) {
-            return Err(io::Error::other(NOT_SIMULATED));
+            return Err(io::Error::other(NOT_SIMULATED).into());
         }
         if self.passing.is_none() && execution.passes() {
             self.passing = Some(Rc::clone(&execution));
@@ -224,12 +228,12 @@ impl Driver {
     }
 
     /// Runs a schedule that decides about a finding, so its outcome must not depend on the time that is left.
-    pub fn run_to_end(&mut self, schedule: &Schedule) -> io::Result<Rc<Execution>> {
+    pub fn run_to_end(&mut self, schedule: &Schedule) -> Result<Rc<Execution>, Halt> {
         self.run(schedule, self.budget.limits(Duration::MAX))
     }
 
     /// As [`Self::run_to_end`], and records the events and the output.
-    pub fn narrate(&mut self, schedule: &Schedule) -> io::Result<Rc<Execution>> {
+    pub fn narrate(&mut self, schedule: &Schedule) -> Result<Rc<Execution>, Halt> {
         self.run(schedule, Limits { is_narrated: true, ..self.budget.limits(Duration::MAX) })
     }
 
@@ -248,7 +252,7 @@ impl Driver {
     }
 
     /// Runs a passing schedule again, and notes the first time that the two executions differ.
-    pub(crate) fn check_determinism(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<()> {
+    pub(crate) fn check_determinism(&mut self, schedule: &Schedule, execution: &Execution) -> Result<(), Halt> {
         if self.divergence.is_none()
             && execution.passes()
             && self.budget.pace == Pace::Virtual
@@ -262,7 +266,7 @@ impl Driver {
     }
 
     /// Looks for the step at which executions of a nondeterministic `schedule` differ.
-    pub(crate) fn find_divergence(&mut self, schedule: &Schedule) -> io::Result<Divergence> {
+    pub(crate) fn find_divergence(&mut self, schedule: &Schedule) -> Result<Divergence, Halt> {
         let first = self.narrate(schedule)?;
         for _ in 0..DIVERGENCE_TRIES {
             let other = self.narrate(schedule)?;

@@ -10,8 +10,6 @@ use std::{collections::BTreeSet, rc::Rc};
 pub struct Outside {
     /// The first connection that the simulator has refused, in words that say how to allow it.
     pub refusal: Option<String>,
-    /// Why the test has begun anew with real child processes, if it has.
-    pub real_children: Option<String>,
     /// The ports and Unix sockets at which the test or its children have listened.
     pub(crate) bindings: BTreeSet<String>,
     /// The names of the test's nodes, in lower case. A node may look up a peer that has not started yet.
@@ -19,8 +17,6 @@ pub struct Outside {
     pub(crate) has_looked_for_bindings: bool,
     /// The paced executions that have confirmed a failure.
     pub(crate) confirmed: Vec<Rc<Execution>>,
-    /// The test passes under `cargo test`, although its default schedule has failed with real sleeps.
-    pub distrusts_real_time: bool,
 }
 
 impl Outside {

@@ -4,12 +4,12 @@
 //! So the first execution with each distinct [`Ending`] runs again with one shortcut less, until none is left. If two of those
 //! executions differ, the shortcut between them is retired, and the test's result says so (`result/checks.rs`).
 
-use crate::execution::{Execution, Shortcut};
-use delay_sim::wire::{End, Fact, Limits, Schedule};
-use std::{
-    collections::{BTreeMap, HashMap},
-    io,
+use crate::{
+    execution::{Execution, Shortcut},
+    need::Halt,
 };
+use delay_sim::wire::{End, Fact, Limits, Schedule};
+use std::collections::{BTreeMap, HashMap};
 
 /// A repetition with one shortcut less gets this many times as long for its execution.
 const SLOWDOWN_MAX: u32 = 10;
@@ -21,7 +21,7 @@ const PANICS: [Fact; 2] = [Fact::Panic, Fact::UnjoinedPanic];
 type Panics = [Option<String>; PANICS.len()];
 
 /// Runs a schedule with some shortcuts, as `Runner::run_quickly` does.
-type RunQuickly<'a> = dyn FnMut(&Schedule, Limits, &[Shortcut]) -> io::Result<Execution> + 'a;
+type RunQuickly<'a> = dyn FnMut(&Schedule, Limits, &[Shortcut]) -> Result<Execution, Halt> + 'a;
 
 /// How an execution has differed from its repetition without a shortcut.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,7 +70,7 @@ impl Shortcuts {
         runner: &mut RunQuickly<'_>,
         (schedule, limits): (&Schedule, Limits),
         allowed: &[Shortcut],
-    ) -> io::Result<Execution> {
+    ) -> Result<Execution, Halt> {
         let mut quick = runner(schedule, limits, allowed)?;
         let Some((&shortcut, others)) = quick.shortcuts.split_first() else { return Ok(quick) };
         quick.shortcuts.iter().for_each(|used| *self.uses.entry(*used).or_default() += 1);

@@ -12,6 +12,7 @@ use crate::{
         Execution,
         mismatch::{Mismatch, Row, operation_of},
     },
+    need::Halt,
     risk::Risk,
 };
 use delay_formats::symptom::KIND_SEPARATOR;
@@ -52,7 +53,7 @@ fn effect_of_operations(mismatch: &Mismatch) -> &'static str {
 
 impl Driver {
     /// The name of a finding that needs this `risk`, or `None` if it cannot be accepted. The `execution` is narrated.
-    pub fn name(&self, risk: Option<Risk>, schedule: &Schedule, execution: &Execution) -> io::Result<Option<String>> {
+    pub fn name(&self, risk: Option<Risk>, schedule: &Schedule, execution: &Execution) -> Result<Option<String>, Halt> {
         let kind = risk.map(Risk::name).or(self.races_operations(schedule).then_some(OPERATIONS));
         kind.map(|kind| Ok([kind, &self.symptom(schedule, execution)?].join(KIND_SEPARATOR))).transpose()
     }
@@ -93,7 +94,7 @@ impl Driver {
         schedule: &Schedule,
         execution: &Execution,
         limits: Limits,
-    ) -> io::Result<bool> {
+    ) -> Result<bool, Halt> {
         let mut kinds = self.kinds(schedule, execution);
         kinds.retain(|kind| self.accepted.has_kind(kind));
         if kinds.is_empty() {
@@ -116,7 +117,7 @@ impl Driver {
         schedule: &Schedule,
         failed: &Execution,
         limits: Limits,
-    ) -> io::Result<Option<Execution>> {
+    ) -> Result<Option<Execution>, Halt> {
         let limits = Limits { is_narrated: true, pace: limits.pace, ..self.budget.limits(Duration::MAX) };
         let schedule = failed.up_to_failure(failed.resolved(schedule));
         let mut narrated = self.execute(&schedule, limits)?;

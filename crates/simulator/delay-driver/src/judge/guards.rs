@@ -6,9 +6,9 @@
 //! Otherwise the timeout is a guard if the test has failed right after the expiry. If the test has gone on, for example to stop its
 //! server, the probe has to fail in the same way although the work beside the timer had not begun, and so left nothing half done.
 
-use crate::{driver::Driver, execution::Execution};
+use crate::{driver::Driver, execution::Execution, need::Halt};
 use delay_sim::wire::{End, Fact, Limits, Schedule, Switch};
-use std::{io, rc::Rc};
+use std::rc::Rc;
 
 /// The results of so many probes are kept, since many failures have the same suspects.
 const PROBES_MAX: usize = 64;
@@ -20,7 +20,7 @@ impl Driver {
         schedule: &Schedule,
         failure: &Execution,
         limits: Limits,
-    ) -> io::Result<bool> {
+    ) -> Result<bool, Halt> {
         let punctual = Schedule::new(schedule.settings.with(Switch::NoExcuses), schedule.seed, Vec::new());
         for scope in failure.suspected_guards(self.passing_totals()) {
             let usual = self.probe(&punctual, 0, limits)?;
@@ -38,7 +38,7 @@ impl Driver {
     }
 
     /// Runs `schedule`, and lets the first timer in `scope` expire at once. No timer has the scope 0.
-    fn probe(&mut self, schedule: &Schedule, scope: u64, limits: Limits) -> io::Result<Rc<Execution>> {
+    fn probe(&mut self, schedule: &Schedule, scope: u64, limits: Limits) -> Result<Rc<Execution>, Halt> {
         let key = (schedule.clone(), scope);
         if let Some(execution) = self.probes.get(&key) {
             return Ok(Rc::clone(execution));

@@ -7,17 +7,22 @@ use crate::{
         outside::{local, refusal},
     },
     execution::{Execution, Outcome},
+    need::{Halt, Need},
     survey::Stop,
 };
 use delay_sim::wire::{End, Fact, Limits, Pace, Schedule};
-use std::{io, rc::Rc, time::Duration};
+use std::{rc::Rc, time::Duration};
 
 /// How many schedules may show that a refused address is one at which the test itself listens.
 const SCHEDULES_FOR_BINDINGS: usize = 8;
 
 impl Driver {
     /// The outcome of an execution that was refused a connection to something outside the test, however it has ended.
-    pub(crate) fn judge_refusal(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<Option<Outcome>> {
+    pub(crate) fn judge_refusal(
+        &mut self,
+        schedule: &Schedule,
+        execution: &Execution,
+    ) -> Result<Option<Outcome>, Halt> {
         self.outside.learn_bindings(execution);
         if self.outside.refused(execution).and_then(local).is_some() && execution.end != End::TimedOut {
             self.look_for_bindings(schedule, execution)?;
@@ -30,7 +35,7 @@ impl Driver {
     }
 
     /// A client may have come too early for the test's own server, and ended the test. Other schedules then show that server.
-    fn look_for_bindings(&mut self, schedule: &Schedule, refused: &Execution) -> io::Result<()> {
+    fn look_for_bindings(&mut self, schedule: &Schedule, refused: &Execution) -> Result<(), Halt> {
         if std::mem::replace(&mut self.outside.has_looked_for_bindings, true) {
             return Ok(());
         }
@@ -54,7 +59,7 @@ impl Driver {
         schedule: &Schedule,
         failure: &Execution,
         limits: Limits,
-    ) -> io::Result<Option<Rc<Execution>>> {
+    ) -> Result<Option<Rc<Execution>>, Halt> {
         let (expected_panics, is_late) = (self.expected_panics(), failure.has(Fact::IsLate));
         let is_known = self.outside.confirmed.iter().any(|it| it.ends_like(failure, &expected_panics));
         let pace = if is_late { Pace::All } else { Pace::Sleeps };
@@ -83,7 +88,7 @@ impl Driver {
     /// Runs the `default` schedule again after it has passed as `first`, now with the data that it has left on its servers, and
     /// with real sleeps. Returns whether a sleep was too long for that.
     pub(crate) fn check_default_in_real_time(&mut self, default: &Schedule, first: &Execution) -> Result<bool, Stop> {
-        if !first.has(Fact::SkipsRealTime) || self.outside.distrusts_real_time {
+        if !first.has(Fact::SkipsRealTime) || self.granted.contains(&Need::VirtualSleeps) {
             return if first.has(Fact::UsesServer) { self.check_default(default).map(|()| false) } else { Ok(false) };
         }
         let mut paced = Budget { pace: Pace::Sleeps, ..self.budget };

@@ -9,6 +9,7 @@ use crate::{
         Execution, Failure, Outcome,
         outcome::observed::{Ending, Observations},
     },
+    need::Halt,
     oracle::{
         Oracle, RUNS_MAX, SerialRun,
         orders::{ORDERS_MAX, possible_orders},
@@ -18,7 +19,7 @@ use delay_sim::{
     scenario::{FAILS, PANICS, REQUESTS, Scenario, Source, Status, Tempo, Text},
     wire::{End, Explorer, Fact, Limits, Schedule, Settings, Switch},
 };
-use std::{io, rc::Rc, time::Duration};
+use std::{rc::Rc, time::Duration};
 
 /// The further runs of each order before an outcome is a failure. The last one is only for requests.
 const REPETITIONS: [Tempo; 5] = [Tempo::Slow, Tempo::Eager, Tempo::Settled, Tempo::Slow, Tempo::Instant];
@@ -39,7 +40,7 @@ fn ending(scenario: &Scenario, execution: &Execution) -> Option<Ending> {
 
 impl Driver {
     /// `schedule`, with the responses that the simulator needs if it races requests.
-    pub(crate) fn with_usual_responses(&mut self, schedule: &Schedule) -> io::Result<Option<Schedule>> {
+    pub(crate) fn with_usual_responses(&mut self, schedule: &Schedule) -> Result<Option<Schedule>, Halt> {
         let Some(scenario) = schedule.settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else {
             return Ok(None);
         };
@@ -68,7 +69,7 @@ impl Driver {
         raced: &Schedule,
         order: &[usize],
         tempo: Tempo,
-    ) -> io::Result<Rc<Execution>> {
+    ) -> Result<Rc<Execution>, Halt> {
         let scenario = raced.settings.scenario.clone().unwrap_or_default();
         self.oracle.turn_to(&scenario);
         let earlier = self.oracle.runs.iter().filter(|run| run.order == order).count() as u64;
@@ -95,7 +96,7 @@ impl Driver {
     }
 
     /// The first run of the scenario of `raced` in this serial `order`.
-    pub(crate) fn serial_run(&mut self, raced: &Schedule, order: &[usize]) -> io::Result<Rc<Execution>> {
+    pub(crate) fn serial_run(&mut self, raced: &Schedule, order: &[usize]) -> Result<Rc<Execution>, Halt> {
         let is_current = raced.settings.scenario.as_ref() == Some(&self.oracle.scenario);
         match self.oracle.runs.iter().find(|run| is_current && run.order == order) {
             Some(run) => Ok(Rc::clone(&run.execution)),
@@ -109,7 +110,7 @@ impl Driver {
         schedule: &Schedule,
         raced: &Execution,
         orders: &[Vec<usize>],
-    ) -> io::Result<bool> {
+    ) -> Result<bool, Halt> {
         if self.oracle.is_explained(raced, orders, 0) {
             return Ok(true);
         }
@@ -152,7 +153,7 @@ impl Driver {
 
     /// Gives an `execution` the failure of its race, if that has one. Returns whether the race has nothing wrong or was not reached,
     /// so that any failure lies in the rest of the test.
-    pub(crate) fn judge_race(&mut self, schedule: &Schedule, execution: &mut Execution) -> io::Result<bool> {
+    pub(crate) fn judge_race(&mut self, schedule: &Schedule, execution: &mut Execution) -> Result<bool, Halt> {
         let scenario = schedule.settings.scenario.as_ref().filter(|_| !schedule.settings.has(Switch::NoExcuses));
         let Some(scenario) = scenario else { return Ok(false) };
         if !execution.has(Fact::Raced) {
@@ -197,7 +198,7 @@ impl Driver {
     }
 
     /// Whether a task that nobody awaits also panics in one of the serial `orders`.
-    fn has_serial_task_panic(&mut self, schedule: &Schedule, orders: &[Vec<usize>]) -> io::Result<bool> {
+    fn has_serial_task_panic(&mut self, schedule: &Schedule, orders: &[Vec<usize>]) -> Result<bool, Halt> {
         for order in orders {
             if self.serial_run(schedule, order)?.has(Fact::UnjoinedPanic) {
                 return Ok(true);

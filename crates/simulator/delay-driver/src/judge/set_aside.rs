@@ -17,9 +17,10 @@ use crate::{
         excuse::{Excuse, ExcusedFailure},
     },
     execution::{Execution, Failure, Outcome},
+    need::Halt,
 };
 use delay_sim::wire::{Disruption, End, Fact, Incident, Limits, MAIN, Pace, Schedule, Settings, Switch};
-use std::{io, rc::Rc, time::Duration};
+use std::{rc::Rc, time::Duration};
 
 impl Driver {
     /// Sets `execution` aside if it has a failure that does not count. No other function does that. Returns the execution that
@@ -30,7 +31,7 @@ impl Driver {
         mut execution: Execution,
         is_race_serial: bool,
         limits: Limits,
-    ) -> io::Result<Rc<Execution>> {
+    ) -> Result<Rc<Execution>, Halt> {
         let failure = execution.failure().filter(|_| !schedule.settings.has(Switch::NoExcuses));
         let Some(failure) = failure else { return Ok(Rc::new(execution)) };
         if matches!(failure, Failure::Signal(_) | Failure::FreedMemory | Failure::DataRace) {
@@ -69,7 +70,7 @@ impl Driver {
 
     /// Whether the test function itself hangs on a socket whose peer has lost power. That says nothing about the program, unless
     /// the test has stated its outages, or also hangs if the node's connections close.
-    fn only_lacks_timeout(&mut self, schedule: &Schedule, execution: &Execution, limits: Limits) -> io::Result<bool> {
+    fn only_lacks_timeout(&mut self, schedule: &Schedule, execution: &Execution, limits: Limits) -> Result<bool, Halt> {
         let (cut, mut faults) = (execution.resolved(schedule), execution.injections());
         let mut power_cuts = faults.iter_mut().filter(|it| it.disruption == Disruption::PowerCut).peekable();
         if execution.end != End::Deadlock || !execution.has(Fact::HasUnstatedOutage) || power_cuts.peek().is_none() {
@@ -83,11 +84,11 @@ impl Driver {
         }
         let narrated = self.execute(&cut, Limits { is_narrated: true, ..limits })?;
         let last_call = narrated.events.iter().rfind(|it| it.task == MAIN && it.site.caller != 0);
-        last_call.map_or(Ok(false), |call| self.runner.is_in_test_function(call.site.caller))
+        Ok(last_call.map_or(Ok(false), |call| self.runner.is_in_test_function(call.site.caller))?)
     }
 
     /// Marks an `execution` as accepted. A test goes on after the panic of a task, so it is judged again without that panic.
-    fn pass_over(&mut self, schedule: &Schedule, execution: Execution, limits: Limits) -> io::Result<Rc<Execution>> {
+    fn pass_over(&mut self, schedule: &Schedule, execution: Execution, limits: Limits) -> Result<Rc<Execution>, Halt> {
         if execution.unjoined_panic().is_some_and(|panic| self.accepted.panics.contains(&panic)) {
             return self.run(schedule, limits);
         }
@@ -95,7 +96,7 @@ impl Driver {
     }
 
     /// Runs the example of a `failure` that was set aside, and records the events and the output.
-    pub fn narrate_excused(&mut self, failure: &ExcusedFailure) -> io::Result<Rc<Execution>> {
+    pub fn narrate_excused(&mut self, failure: &ExcusedFailure) -> Result<Rc<Execution>, Halt> {
         let pace = if failure.example.settings.has(Switch::RealSleeps) { Pace::Sleeps } else { Pace::Virtual };
         self.runner.renew_deadline();
         self.run(&failure.example, Limits { is_narrated: true, pace, ..self.budget.limits(Duration::MAX) })

@@ -4,6 +4,7 @@
 
 use crate::{
     driver::{Driver, budget::Budget},
+    need::Halt,
     phases::may_use_several_threads,
     risk::{Risk, Search},
     search::{
@@ -14,7 +15,7 @@ use crate::{
     survey::Survey,
 };
 use delay_sim::wire::{Limits, Settings, Switch};
-use std::{collections::VecDeque, io, time::Duration};
+use std::{collections::VecDeque, time::Duration};
 
 /// What a strategy has spent.
 #[derive(Default)]
@@ -32,7 +33,7 @@ impl Spent {
 /// The number of the first failing schedule of the strategy `name`, within the budget's samples and the work of a default search.
 ///
 /// The strategy `none` runs only the default schedule of each phase.
-pub fn first_failure(driver: &mut Driver, survey: &Survey, name: &str) -> io::Result<Option<u64>> {
+pub fn first_failure(driver: &mut Driver, survey: &Survey, name: &str) -> Result<Option<u64>, Halt> {
     if name == "incidents" {
         return first_failing_incident(driver, survey);
     }
@@ -53,7 +54,7 @@ pub fn first_failure(driver: &mut Driver, survey: &Survey, name: &str) -> io::Re
     Ok(None)
 }
 
-fn first_failing_incident(driver: &mut Driver, survey: &Survey) -> io::Result<Option<u64>> {
+fn first_failing_incident(driver: &mut Driver, survey: &Survey) -> Result<Option<u64>, Halt> {
     if !random_incidents::applies(&survey.first) {
         return Ok(None);
     }

@@ -7,6 +7,7 @@
 use crate::{
     driver::{Driver, budget::Budget, shares::Work},
     execution::Outcome,
+    need::Need,
     risk::Risk,
     search::{
         Pass, allowance,
@@ -60,7 +61,7 @@ fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, t
         // The test begins anew after the build, and would lose its findings.
         let may_ask = driver.budget.may_ask_for_fast_build && survey.risks.is_empty() && !driver.has_known_failures();
         if may_ask && driver.budget.is_cluster && fast_build_pays(incidents, &driver.budget) {
-            return Err(Stop::Postponed { needs_fast_build: true });
+            return Err(Need::FastBuild.into());
         }
         incidents.settings = survey.without_known_risks(&incidents.settings);
         let (budget, limits) = (driver.budget, driver.budget.limits(driver.time_left()));

@@ -13,6 +13,7 @@ use crate::{
         shares::{SIDE_SEARCH_SHARE, Work},
     },
     execution::{Execution, Outcome},
+    need::Halt,
     races,
     risk::{Risk, Search},
     search::{
@@ -25,7 +26,7 @@ use crate::{
 };
 use delay_formats::numbers::count;
 use delay_sim::wire::{Fact, Schedule, Settings, Switch};
-use std::{io, mem, time::Duration};
+use std::{mem, time::Duration};
 
 /// If this many schedules fail on several threads and none passes, the test is taken to depend on its flavor.
 const FLAVOR_SCHEDULES: u64 = 32;
@@ -115,7 +116,7 @@ fn search(
     earlier: &mut Vec<Searched>,
     settings: Settings,
     (turn, parts): (Turn, u32),
-) -> io::Result<Searched> {
+) -> Result<Searched, Halt> {
     let same = earlier.extract_if(.., |searched| *searched.sampler.settings() == settings).next();
     let searched = same.unwrap_or_else(|| Searched::for_failure(settings, &driver.budget));
     let time = driver.time_left().saturating_sub(turn.reserved) / parts;
@@ -225,7 +226,7 @@ fn unless_a_schedule_passes(
     driver: &mut Driver,
     settings: Settings,
     failing: &Schedule,
-) -> io::Result<Option<MultiThread>> {
+) -> Result<Option<MultiThread>, Halt> {
     let (sampler, time) = (Sampler::new(settings, &driver.budget), driver.baseline_time_left());
     let mut searched = find_execution(driver, sampler, FLAVOR_SCHEDULES, time, Execution::passes)?;
     if searched.found.is_some() {

@@ -9,9 +9,9 @@ use super::{
     alignment::{Alignment, alignments, messages, nudge},
     first_missing,
 };
-use crate::{execution::Execution, search::allowance};
+use crate::{execution::Execution, need::Halt, search::allowance};
 use delay_sim::wire::{Act, Activity, Fact, Schedule, Stream, mix};
-use std::{io, time::Duration};
+use std::time::Duration;
 
 const ROUNDS: u64 = 8;
 const VARIANTS_PER_ROUND: usize = 32;
@@ -34,7 +34,7 @@ fn disturbs_set_up(execution: &Execution) -> bool {
 
 impl Search<'_> {
     /// Returns a run with the saved failure, if there is one.
-    pub(super) fn move_faults(&mut self, deadline: Duration) -> io::Result<Option<Run>> {
+    pub(super) fn move_faults(&mut self, deadline: Duration) -> Result<Option<Run>, Halt> {
         let saved = &self.incident.schedule;
         let (environment, faults): (Vec<_>, Vec<_>) =
             saved.injections().iter().cloned().partition(|it| it.disruption.fault().is_none());
@@ -75,7 +75,7 @@ impl Search<'_> {
     }
 
     /// Runs a `variant`, and returns the run if it has the saved failure. A variant that `is_faithful` stands for the saved incident.
-    fn try_faults(&mut self, variant: &Schedule, is_faithful: bool, has_set_up: bool) -> io::Result<Option<Run>> {
+    fn try_faults(&mut self, variant: &Schedule, is_faithful: bool, has_set_up: bool) -> Result<Option<Run>, Halt> {
         if !self.seen.insert((variant.clone(), 0)) {
             return Ok(None);
         }

@@ -14,7 +14,7 @@ mod anchors;
 mod calls;
 mod faults;
 
-use crate::{driver::Driver, execution::Execution, search::allowance};
+use crate::{driver::Driver, execution::Execution, need::Halt, search::allowance};
 pub use alignment::Message;
 use anchors::DETOUR;
 use delay_sim::wire::{Deviation, Explorer, Fact, Injection, Label, Limits, Schedule, Settings, mix};
@@ -98,7 +98,7 @@ impl Incident {
     }
 
     /// Runs the schedule exactly as it was saved.
-    pub fn replay(&self, driver: &mut Driver) -> io::Result<Staged> {
+    pub fn replay(&self, driver: &mut Driver) -> Result<Staged, Halt> {
         let exact = driver.narrate(&self.schedule)?;
         let missing = self.missing_in(&exact).filter(|_| exact.passes() || exact.failure().is_some());
         let (has_failed, run) = (exact.failure().is_some(), (self.schedule.clone(), exact));
@@ -111,8 +111,8 @@ impl Incident {
     pub fn stage(
         &self,
         driver: &mut Driver,
-        is_saved_failure: &dyn Fn(&Execution) -> io::Result<bool>,
-    ) -> io::Result<Staged> {
+        is_saved_failure: &dyn Fn(&Execution) -> Result<bool, Halt>,
+    ) -> Result<Staged, Halt> {
         let staged = self.replay(driver)?;
         let exact = &staged.run.1;
         if !exact.passes() && staged.missing.is_none() {
@@ -148,7 +148,7 @@ impl Variant {
 struct Search<'a> {
     driver: &'a mut Driver,
     incident: &'a Incident,
-    is_saved_failure: &'a dyn Fn(&Execution) -> io::Result<bool>,
+    is_saved_failure: &'a dyn Fn(&Execution) -> Result<bool, Halt>,
     staged: Staged,
     /// By distance, and then by the order in which they were added.
     open: BTreeMap<(usize, usize), Variant>,
@@ -158,7 +158,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    fn run(mut self) -> io::Result<Staged> {
+    fn run(mut self) -> Result<Staged, Halt> {
         let time = (self.driver.budget.total_time() / 4).max(TIME_MIN);
         let deadline = self.driver.runner.elapsed().saturating_add(time);
         let found = if self.incident.schedule.settings.incident.is_some() {
@@ -173,7 +173,7 @@ impl Search<'_> {
     }
 
     /// Returns a run with the saved failure, if there is one.
-    fn move_deviations(&mut self, deadline: Duration) -> io::Result<Option<Run>> {
+    fn move_deviations(&mut self, deadline: Duration) -> Result<Option<Run>, Halt> {
         self.add_beginnings()?;
         while self.goes_on(deadline)
             && let Some((_, variant)) = self.open.pop_first()
@@ -202,9 +202,9 @@ impl Search<'_> {
         self.open.insert((variant.distance, self.added), variant);
     }
 
-    fn execute(&mut self, schedule: &Schedule, is_narrated: bool, is_proving: bool) -> io::Result<Rc<Execution>> {
+    fn execute(&mut self, schedule: &Schedule, is_narrated: bool, is_proving: bool) -> Result<Rc<Execution>, Halt> {
         if self.driver.runner.is_interrupted() {
-            return Err(io::Error::new(io::ErrorKind::Interrupted, "not explored: the run was interrupted"));
+            return Err(io::Error::new(io::ErrorKind::Interrupted, "the run was interrupted").into());
         }
         let (limits, serial) = (self.driver.budget.limits(Duration::MAX), self.driver.oracle.serial_schedules);
         self.driver.runner.renew_deadline();
@@ -216,7 +216,7 @@ impl Search<'_> {
     }
 
     /// Adds the variants without deviations.
-    fn add_beginnings(&mut self) -> io::Result<()> {
+    fn add_beginnings(&mut self) -> Result<(), Halt> {
         let Incident { schedule: Schedule { settings, seed, .. }, calls, .. } = self.incident;
         let mut scenarios = vec![None];
         if let Some(saved) = &settings.scenario {
@@ -237,7 +237,7 @@ impl Search<'_> {
     }
 
     /// Runs a variant, and adds those that continue it. Returns the run if it has the saved failure.
-    fn try_variant(&mut self, variant: &Variant) -> io::Result<Option<Run>> {
+    fn try_variant(&mut self, variant: &Variant) -> Result<Option<Run>, Halt> {
         let (schedule, saved) = (&variant.schedule, &self.incident.schedule.deviations);
         let next = saved.get(variant.placed);
         let execution = self.execute(schedule, next.is_some(), next.is_some())?;
@@ -269,7 +269,7 @@ impl Search<'_> {
     }
 
     /// The `execution` of a faithful variant has had all deviations of that variant.
-    fn note_progress(&mut self, variant: &Variant, execution: &Execution) -> io::Result<()> {
+    fn note_progress(&mut self, variant: &Variant, execution: &Execution) -> Result<(), Halt> {
         let reached = match self.staged.missing {
             None | Some(Missing::Fault(_)) => return Ok(()),
             Some(Missing::Race) => variant.placed,

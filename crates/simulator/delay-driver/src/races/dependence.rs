@@ -8,6 +8,7 @@ use super::searches::default_schedule;
 use crate::{
     driver::Driver,
     execution::{Execution, outcome::values::is_id},
+    need::Halt,
 };
 use delay_sim::{
     http::Message,
@@ -15,7 +16,7 @@ use delay_sim::{
     wire::{Settings, Switch},
     words::{Substitution, values},
 };
-use std::{collections::BTreeSet, io, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 /// Words with their contexts.
 type Values = BTreeSet<(String, String)>;
@@ -75,7 +76,7 @@ pub(super) fn uses_short_value(
     settings: &Settings,
     requests: &[Callable],
     pair @ [first, second]: [usize; 2],
-) -> io::Result<bool> {
+) -> Result<bool, Halt> {
     let changes =
         Substitution(borrowed_words(requests, pair).into_iter().map(|it| (it.clone(), altered(&it))).collect());
     let schedule = default_schedule(driver, settings);

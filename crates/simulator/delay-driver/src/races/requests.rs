@@ -10,6 +10,7 @@ use super::{
 use crate::{
     driver::{Driver, accepted::PAIR_SEPARATOR, budget::Budget},
     execution::{Execution, Outcome, outcome::observed::Observed, request_names::OPERATION_SEPARATOR},
+    need::Halt,
     risk::Risk,
     search::{Pass, Searched, allowance::Allowance, find_bounded_failure, find_failure, minimise::Finding},
     survey::{Stop, Survey},
@@ -22,7 +23,6 @@ use delay_sim::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io,
     rc::Rc,
     slice,
     time::Duration,
@@ -180,7 +180,7 @@ impl Racer<'_> {
     }
 
     /// Repeats a request. Returns whether its answer changes, and how many copies come before a boundary if there is one.
-    fn repeat(&mut self, request: usize) -> io::Result<(bool, Option<usize>)> {
+    fn repeat(&mut self, request: usize) -> Result<(bool, Option<usize>), Halt> {
         let schedule = default_schedule(self.driver, &self.settings(vec![request; REPETITIONS], vec![Vec::new()]));
         let serial = self.driver.serial_run(&schedule, &[])?;
         let calls = &serial.observations.calls[..serial.observations.calls.len().min(REPETITIONS)];
@@ -203,7 +203,7 @@ impl Racer<'_> {
         name: &str,
         settings: Settings,
         pair @ [first, second]: [usize; 2],
-    ) -> io::Result<Option<Settings>> {
+    ) -> Result<Option<Settings>, Halt> {
         let slots = settings.scenario.as_ref().map_or(0..0, Scenario::racing_slots);
         // The same scenario may have had serial runs with other settings.
         self.driver.oracle.turn_to(&Scenario::default());
@@ -253,7 +253,7 @@ impl Racer<'_> {
         settings: &Settings,
         is_quick: bool,
         parts: usize,
-    ) -> io::Result<Searched> {
+    ) -> Result<Searched, Halt> {
         let budget = self.driver.budget;
         if is_quick {
             let bounded = Budget { max_delays: Some(budget.max_delays.map_or(1, |delays| delays.min(1))), ..budget };

@@ -2,6 +2,7 @@
 
 use crate::{
     driver::Driver,
+    need::Halt,
     risk::Risk,
     search::{
         Searched,
@@ -13,7 +14,6 @@ use delay_sim::{
     scenario::{Callable, PANICS, Scenario, Status},
     wire::{Fact, Schedule, Settings, Switch},
 };
-use std::io;
 
 /// A search of every single delay in one scenario ends after this many schedules.
 pub(super) const BOUNDED_SCHEDULES_MAX: u64 = 400;
@@ -39,7 +39,7 @@ pub(super) fn check_serial_order(
     driver: &mut Driver,
     settings: &Settings,
     calls: &[Callable],
-) -> io::Result<Option<String>> {
+) -> Result<Option<String>, Halt> {
     let scenario = settings.scenario.clone().unwrap_or_default();
     let callables: Vec<&Callable> = scenario.slots().map(|(_, call)| &calls[call]).collect();
     let order: Vec<usize> = scenario.racing_slots().filter(|slot| !callables[*slot].role.is_blocking()).collect();

@@ -7,8 +7,9 @@
 //! The match in [`Account::row`] is exhaustive, so a new check or a new kind of risk does not compile without a row.
 
 use crate::{
-    driver::{Driver, shortcuts::Difference},
+    driver::{Driver, budget::Limit, shortcuts::Difference},
     execution::Shortcut,
+    need::Need,
     risk::Risk,
     search::{
         Searched,
@@ -19,7 +20,7 @@ use crate::{
 };
 use Remark::{Claim, Detail, Note, Open};
 use delay_formats::numbers::{count, grouped};
-use delay_sim::wire::{Fact, Fault, Switch, executable::IS_KEPT_REAL};
+use delay_sim::wire::{Fact, Fault, Switch};
 use std::time::Duration;
 
 /// A cluster that runs out of time with fewer incidents than this is `OPEN`.
@@ -39,15 +40,12 @@ const NO_INCIDENTS: &str = "no random incident ran, because the clock of a real 
                             follow its outages; end such work before the first `Node` starts";
 const NODES_WITHOUT_FAULTS: &str = "its nodes had no random faults; allow some with `faults` or --faults";
 const CHILDREN: &str = "child processes ran for real, so the races inside them were not explored";
-const REAL_DATE: &str = "the test had the real date, because it passes only with the date that its child processes see";
 const FILES_STAY: &str = "its changes to disposable paths or the target directory were real and were not reset, so a race to create those files can be missed";
 const OTHER_ALLOCATOR: &str = "heap memory was not checked, because the test has an allocator of its own; \
                                use the system's allocator in tests";
 const ASSUMES_SEQ_CST: &str =
     "a pass assumes that there are no data races, and treats all atomics as SeqCst; --check-memory checks both";
 const POISONS: &str = "freed memory was poisoned, and a second free would have failed";
-const NO_QUARANTINE: &str =
-    "freed memory was not checked, because the test passes only if the allocator reuses addresses at once";
 const NO_POISON: &str = "the test has an allocator of its own, so freed memory was not checked";
 const FAST_BUILD_FAILS: &str = "an incident failed in the fast build, but did not repeat in the ordinary build. \
                                 Does the program depend on addresses, for example through a hash map's order?";
@@ -76,6 +74,8 @@ enum Check {
     Risk(Risk),
     Requests,
     Children,
+    /// What the test has been granted.
+    Needs,
     /// The `sometimes!` conditions.
     Conditions,
 }
@@ -123,8 +123,12 @@ impl Account<'_> {
         let checks = [Check::Connections].into_iter().chain(Shortcut::ALL.map(Check::Shortcut));
         let checks =
             checks.chain([Check::Memory, Check::CrashPoints, Check::Faults, Check::Incidents, Check::Baseline]);
-        let checks =
-            checks.chain(Risk::ALL.map(Check::Risk)).chain([Check::Requests, Check::Children, Check::Conditions]);
+        let checks = checks.chain(Risk::ALL.map(Check::Risk)).chain([
+            Check::Requests,
+            Check::Children,
+            Check::Needs,
+            Check::Conditions,
+        ]);
         let mut all = Vec::new();
         for Row { cause_if_undone, done, mut remarks } in checks.map(|check| self.row(check)) {
             let cause = cause_if_undone.filter(|_| done == 0).map(Open);
@@ -177,10 +181,8 @@ impl Account<'_> {
                 row.add(Detail, races.claims.iter().chain(&races.lines));
                 row.add(Open, &races.doubts);
             }
-            Check::Children => {
-                row.add(Note, self.real_children());
-                row.add(Detail, requested.has(Switch::RealDate).then_some(REAL_DATE));
-            }
+            Check::Children => row.add(Note, self.real_children()),
+            Check::Needs => row.add(Note, driver.granted.iter().filter_map(|need| need.row().note)),
             Check::Conditions => {
                 let is_exhausted = survey.searches().all(|searched| searched.sampler.is_exhausted());
                 let option = format!(" (see {})", driver.budget.limiting_option());
@@ -195,9 +197,9 @@ impl Account<'_> {
     /// Says that child processes were not explored, and why.
     fn real_children(self) -> Option<String> {
         let Survey { first, requested, .. } = self.survey;
-        let fallback = self.driver.outside.real_children.as_deref();
-        let reasons = first.items(Fact::HasChildren).filter(|why| fallback.is_none() || !why.ends_with(IS_KEPT_REAL));
-        let reasons: Vec<&str> = fallback.into_iter().chain(reasons).take(REASONS_MAX).collect();
+        // The note on that need gives the reason instead.
+        let is_granted = self.driver.granted.iter().any(|need| matches!(need, Need::RealChildren(_)));
+        let reasons: Vec<&str> = first.items(Fact::HasChildren).filter(|_| !is_granted).take(REASONS_MAX).collect();
         let memory = if requested.checks_memory() { ", nor was their memory checked" } else { "" };
         let reasons =
             if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ").replace("\\'", "'")) };
@@ -267,8 +269,7 @@ impl Account<'_> {
         match first.has(Fact::HasOtherAllocator) {
             true if is_asked => row.add(Open, [OTHER_ALLOCATOR]),
             true => row.add(assumption, [NO_POISON]),
-            false if requested.has(Switch::NoQuarantine) => row.add(assumption, [NO_QUARANTINE]),
-            false => row.add(Detail, [POISONS]),
+            false => row.add(Detail, (!requested.has(Switch::NoQuarantine)).then_some(POISONS)),
         }
         row.add(assumption, (!requested.checks_memory() && !is_asked).then_some(ASSUMES_SEQ_CST));
         let assembly = memory.iter().find_map(|searched| searched.assembly.as_ref());
@@ -335,8 +336,8 @@ impl Account<'_> {
         let seconds = (2 * (self.driver.budget.spent + self.driver.runner.elapsed() + missing)).as_secs() + 1;
         let time = if seconds < 120 { format!("{seconds}s") } else { format!("{}m", seconds.div_ceil(60)) };
         match option {
-            "--budget" if !missing.is_zero() => format!("; try --budget {time}"),
-            "--run-budget" if !missing.is_zero() => format!("; raise --run-budget, or run it with --budget {time}"),
+            Limit::Budget if !missing.is_zero() => format!("; try --budget {time}"),
+            Limit::RunBudget if !missing.is_zero() => format!("; raise --run-budget, or run it with --budget {time}"),
             _ => format!(" (see {option})"),
         }
     }

@@ -7,10 +7,11 @@
 use crate::{
     driver::{Driver, budget::Budget},
     execution::Execution,
+    need::Halt,
     search::{minimise::Finding, random_incidents::Incidents},
 };
 use delay_sim::wire::{Limits, Schedule};
-use std::{io, time::Duration};
+use std::time::Duration;
 
 /// No further passing execution is narrated after this many steps, which take a few seconds.
 const STEPS_MAX: u32 = 6_000_000;
@@ -49,7 +50,7 @@ fn with_one_less(schedule: &Schedule) -> Vec<Schedule> {
 impl Driver {
     /// Records log events up to the `log_level` of [`Limits`]. The result is empty for a `finding` without a timeline, and depends
     /// only on that finding, so a replay gets the same report.
-    pub fn contrast(&mut self, Finding { schedule, execution, .. }: &Finding, log_level: u8) -> io::Result<Contrast> {
+    pub fn contrast(&mut self, Finding { schedule, execution, .. }: &Finding, log_level: u8) -> Result<Contrast, Halt> {
         let (mut contrast, quick) = (Contrast::default(), self.budget.limits(Duration::MAX));
         if execution.timeline.is_empty() || self.runner.is_interrupted() {
             return Ok(contrast);

@@ -3,6 +3,7 @@
 use crate::{
     driver::Driver,
     execution::{Execution, signature::Signature},
+    need::Halt,
     risk::Risk,
     search::{
         Pass, Searched, find_failure,
@@ -10,7 +11,6 @@ use crate::{
     },
 };
 use delay_sim::wire::{Schedule, Settings};
-use std::io;
 
 impl Driver {
     pub(crate) fn has_known_failures(&self) -> bool {
@@ -18,7 +18,7 @@ impl Driver {
     }
 
     /// Whether the `execution` of a `schedule` has a failure that is not known. Once any is known, that takes a second execution.
-    pub(crate) fn is_new_failure(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<bool> {
+    pub(crate) fn is_new_failure(&mut self, schedule: &Schedule, execution: &Execution) -> Result<bool, Halt> {
         if execution.failure().is_none() || !self.has_known_failures() {
             return Ok(execution.failure().is_some());
         }
@@ -41,7 +41,7 @@ impl Driver {
     }
 
     /// Searches for a new failure that needs no risk. This is for a test whose default schedule fails, and which so has no survey.
-    pub fn find_new_failure(&mut self, settings: &Settings) -> io::Result<Option<Finding>> {
+    pub fn find_new_failure(&mut self, settings: &Settings) -> Result<Option<Finding>, Halt> {
         let searched = Searched::for_failure(Risk::excluded(&Risk::ALL, settings), &self.budget);
         let time = self.time_left();
         let searched = find_failure(self, searched, Pass::Second, time)?;

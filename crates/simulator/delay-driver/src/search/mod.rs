@@ -17,11 +17,12 @@ pub mod strategies;
 use crate::{
     driver::{Driver, budget::Budget},
     execution::{Execution, Outcome},
+    need::Halt,
     search::strategies::Sampler,
 };
 use delay_formats::numbers::count;
 use delay_sim::wire::{End, Fact, Limits, Schedule, Settings};
-use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
+use std::{collections::BTreeSet, rc::Rc, time::Duration};
 
 /// One in this many schedules runs twice, to notice a nondeterministic test. The second schedule is the first of those.
 const DETERMINISM_CHECK_PERIOD: u64 = 64;
@@ -123,7 +124,7 @@ pub(crate) fn find_failure(
     mut searched: Searched,
     pass: Pass,
     time: Duration,
-) -> io::Result<Searched> {
+) -> Result<Searched, Halt> {
     let budget = driver.budget;
     let is_done = |driver: &Driver, sampler: &Sampler| match budget.samples {
         Some(samples) => sampler.coverage().schedules == samples,
@@ -152,7 +153,7 @@ pub(crate) fn find_bounded_failure(
     budget: &Budget,
     schedules: u64,
     counts: impl Fn(&Execution) -> bool,
-) -> io::Result<Searched> {
+) -> Result<Searched, Halt> {
     let stops = |driver: &Driver, it: &Searched| {
         let coverage = it.sampler.coverage();
         let is_complete =
@@ -174,7 +175,7 @@ pub fn find_execution(
     schedules: u64,
     time: Duration,
     is_wanted: impl Fn(&Execution) -> bool,
-) -> io::Result<Searched> {
+) -> Result<Searched, Halt> {
     let stops = |_: &Driver, it: &Searched| it.schedules() >= schedules || it.sampler.has_done_enough();
     let mut searched = Searched::new(sampler);
     search(driver, &mut searched, time, Overtime::Refused, |_, _, execution| Ok(is_wanted(execution)), stops)
@@ -187,9 +188,9 @@ fn search(
     searched: &mut Searched,
     time: Duration,
     overtime: Overtime,
-    is_wanted: impl Fn(&mut Driver, &Schedule, &Execution) -> io::Result<bool>,
+    is_wanted: impl Fn(&mut Driver, &Schedule, &Execution) -> Result<bool, Halt>,
     stops: impl Fn(&Driver, &Searched) -> bool,
-) -> io::Result<()> {
+) -> Result<(), Halt> {
     let end = driver.runner.elapsed().saturating_add(time);
     let left = |driver: &Driver| end.saturating_sub(driver.runner.elapsed());
     loop {

@@ -3,13 +3,14 @@
 use crate::{
     driver::Driver,
     execution::{Execution, Outcome},
+    need::Halt,
     search::minimise::Finding,
 };
 use delay_sim::{
     scenario::Tempo,
     wire::{Candidate, Explorer, Fact, ForcedSelect, Kind, Limits, Schedule, Settings, WITHIN_CALL},
 };
-use std::{cmp::Reverse, collections::HashMap, io, rc::Rc, time::Duration};
+use std::{cmp::Reverse, collections::HashMap, rc::Rc, time::Duration};
 
 /// No further schedule of one kind is tried after this long. A report does not need a passing schedule.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(5);
@@ -32,7 +33,7 @@ impl Driver {
     /// branch in one `select!`, other seeds, one more delay, and other explorers.
     ///
     /// The result depends only on the `finding`, so a replay gets the same neighbour as the search did.
-    pub fn passing_neighbour(&mut self, finding: &Finding) -> io::Result<Option<Neighbour>> {
+    pub fn passing_neighbour(&mut self, finding: &Finding) -> Result<Option<Neighbour>, Halt> {
         let failing = &finding.schedule;
         let prefix = |length| Schedule { deviations: failing.deviations[..length].to_vec(), ..failing.clone() };
         let mut shorter = [failing.deviations.len().saturating_sub(1), 0].map(prefix).to_vec();
@@ -67,7 +68,7 @@ impl Driver {
     fn first_passing(
         &mut self,
         candidates: impl Iterator<Item = (Schedule, ForcedSelect)>,
-    ) -> io::Result<Option<Neighbour>> {
+    ) -> Result<Option<Neighbour>, Halt> {
         // A failure that was set aside is no example of a good end, unless only a race is compared.
         let passes = |it: &Execution| it.outcome == Outcome::Passed || it.passes() && it.has(Fact::Raced);
         let deadline = self.runner.elapsed() + SEARCH_TIME_MAX;

@@ -6,10 +6,11 @@
 use crate::{
     driver::{Driver, budget::Budget},
     execution::Execution,
+    need::Halt,
     search::allowance,
 };
 use delay_sim::wire::{Draw, Explorer, Fact, Incident, Sample, Scale, Schedule, Settings, mix};
-use std::{collections::BTreeMap, io};
+use std::collections::BTreeMap;
 
 /// A default search takes this many samples for each call at which a fault can come, and at least [`SAMPLES_MIN`].
 const SAMPLES_PER_CALL: u64 = 64;
@@ -67,7 +68,7 @@ pub(crate) struct Incidents {
 
 impl Incidents {
     /// Measures the test under `settings`. Returns `None` if an incident could change nothing in the test.
-    pub(crate) fn measure(driver: &mut Driver, settings: &Settings) -> io::Result<Option<Self>> {
+    pub(crate) fn measure(driver: &mut Driver, settings: &Settings) -> Result<Option<Self>, Halt> {
         let settings = Settings { incident: Some(Incident::default()), ..settings.clone() };
         let schedule = Schedule::new(settings.clone(), driver.budget.seed, Vec::new());
         let execution = driver.run_to_end(&Schedule { draw: Some(Draw::Measure), ..schedule })?;

@@ -1,14 +1,15 @@
-//! Begins a survey with the default schedule, and finds the settings under which that schedule passes.
+//! Begins a survey with the default schedule, and finds out what the test needs for that schedule to pass.
 
 use super::{Stop, Survey};
 use crate::{
     driver::{Driver, shares::Work},
     execution::{Execution, Failure, Outcome},
+    need::{Halt, Need},
     risk::{Risk, Search},
     search::{find_execution, minimise::Finding, strategies::Sampler},
 };
 use delay_sim::wire::{End, Fact, Limits, Settings, Switch};
-use std::{collections::BTreeSet, io, rc::Rc};
+use std::{collections::BTreeSet, rc::Rc};
 
 /// In a test that is too long to explore, the check for data races runs this many schedules, each with this many steps.
 const EARLY_SCHEDULES: u64 = 50;
@@ -17,7 +18,7 @@ const EARLY_STEPS: u32 = 100_000;
 impl Survey {
     /// Runs the default schedule. The `denied` risks fail the test.
     pub fn begin(driver: &mut Driver, requested: Settings, denied: BTreeSet<Risk>) -> Result<Self, Stop> {
-        let requested = driver.accepted.adapt(requested);
+        let requested = driver.granted.iter().fold(driver.accepted.adapt(requested), |it, need| need.applied_to(it));
         let mut survey = Self { requested, denied, ..Self::default() };
         loop {
             let punctual = Risk::excluded(Risk::of(Search::Side), &survey.requested);
@@ -28,8 +29,7 @@ impl Survey {
                 Limits { is_proving: true, is_profiled: true, ..driver.budget.limits(driver.baseline_time_left()) },
             )?;
             if first.passes() && first.has(Fact::SharesThreads) && !survey.requested.has(Switch::DeferredCrash) {
-                survey.requested = survey.requested.with(Switch::DeferredCrash);
-                continue;
+                return Err(Need::DeferredCrash.into());
             }
             if first.passes() {
                 driver.default = Some((default.clone(), Rc::clone(&first)));
@@ -42,7 +42,7 @@ impl Survey {
                 && driver.budget.is_limited_by_run()
                 && driver.outside.refusal.is_none()
             {
-                return Err(Stop::Postponed { needs_fast_build: false });
+                return Err(Need::MoreTime.into());
             }
             if let Outcome::Unknown(why) = &first.outcome
                 && let Some(finding) = survey.find_early_race(driver, &first)?
@@ -50,7 +50,7 @@ impl Survey {
                 return Err(Stop::RacesEarly(Box::new(finding), why.clone()));
             }
             let fails_by_itself = matches!(first.failure(), Some(Failure::Test | Failure::Signal(_)));
-            let mut passes_with = |switch| -> io::Result<bool> {
+            let mut passes_with = |switch| -> Result<bool, Halt> {
                 let is_worth_trying =
                     fails_by_itself && !survey.requested.has(Switch::NoQuarantine) && !first.has(Fact::OutsideWork);
                 Ok(is_worth_trying
@@ -60,15 +60,13 @@ impl Survey {
             };
             let reads_freed_memory = first.end == End::FreedMemory || passes_with(Switch::NoPoison)?;
             if !reads_freed_memory && passes_with(Switch::NoQuarantine)? {
-                survey.requested = survey.requested.with(Switch::NoQuarantine);
-                continue;
+                return Err(Need::ReusedAddresses.into());
             }
             let may_compare_dates = first.has(Fact::ReadsDate) && first.has(Fact::HasChildren);
             if fails_by_itself && may_compare_dates && !survey.requested.has(Switch::RealDate) {
                 let limits = driver.budget.limits(driver.baseline_time_left());
                 if driver.run(&default.with(Switch::RealDate), limits)?.passes() {
-                    survey.requested = survey.requested.with(Switch::RealDate);
-                    continue;
+                    return Err(Need::RealDate.into());
                 }
             }
             // A task that panics for want of an outside server must not fail the run.

@@ -7,11 +7,11 @@ use super::{Stop, Survey};
 use crate::{
     driver::Driver,
     execution::{Execution, Failure},
+    need::Halt,
     risk::Risk,
     search::minimise::{Finding, confirm},
 };
 use delay_sim::wire::{End, Explorer, Fact, Schedule, Settings, Switch};
-use std::io;
 
 /// A task's panic counts as intended if this many schedules without delays have it too.
 const INTENDED_PANIC_SEEDS: u64 = 8;
@@ -65,7 +65,7 @@ impl Survey {
 
 /// Repeats a `finding` of another search with the check for data races. If the new execution fails after a race or a use of freed
 /// memory, the finding takes that execution, because its report shows both accesses.
-fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> io::Result<()> {
+fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> Result<(), Halt> {
     let Settings { scenario: None, incident: None, .. } = finding.schedule.settings else { return Ok(()) };
     if finding.execution.culprit().is_none() {
         let schedule = finding.schedule.with(Switch::DataRaces);
@@ -78,7 +78,7 @@ fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> io::Result<(
 }
 
 /// Whether the failure is a task's panic that also occurs without any delay or fault, once the tasks are left to finish.
-fn is_intended_panic(driver: &mut Driver, finding: &Finding) -> io::Result<bool> {
+fn is_intended_panic(driver: &mut Driver, finding: &Finding) -> Result<bool, Halt> {
     let Some(panic) = finding.execution.unjoined_panic() else { return Ok(false) };
     let lingering = Settings { incident: None, ..finding.schedule.settings.with(Switch::Lingers) };
     for (offset, explorer) in (0..INTENDED_PANIC_SEEDS).zip(Explorer::ALL.iter().cycle()) {

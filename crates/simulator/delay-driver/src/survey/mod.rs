@@ -8,6 +8,7 @@ mod classify;
 use crate::{
     driver::Driver,
     execution::Execution,
+    need::Halt,
     risk::{Risk, Search},
     search::{
         Searched,
@@ -19,7 +20,6 @@ use delay_formats::protocol::Pairs;
 use delay_sim::wire::{Fact, Schedule, Settings, Switch};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
-    io,
     rc::Rc,
 };
 
@@ -38,16 +38,13 @@ pub enum Stop {
     RacesEarly(Box<Finding>, String),
     /// The default schedule passes with virtual sleeps, and fails like this with real ones.
     FailsInRealTime(Box<Schedule>, Rc<Execution>),
-    /// The default schedule has run out of time in a first pass, and the second pass may have more. Or the incidents of a cluster need
-    /// so much work that a fast build of the test pays.
-    Postponed { needs_fast_build: bool },
-    /// The runner has failed.
-    Error(io::Error),
+    /// The test needs something else, or the runner has failed.
+    Halted(Halt),
 }
 
-impl From<io::Error> for Stop {
-    fn from(error: io::Error) -> Self {
-        Self::Error(error)
+impl<T: Into<Halt>> From<T> for Stop {
+    fn from(halt: T) -> Self {
+        Self::Halted(halt.into())
     }
 }
 

@@ -3,13 +3,14 @@
 use super::fake::{Fake, settings};
 use crate::{
     driver::{Driver, budget::Budget},
+    need::Halt,
     phases::alone::first_failure,
     survey::Survey,
 };
-use std::{collections::BTreeSet, io};
+use std::collections::BTreeSet;
 
 /// The number of the failing schedule, and how many schedules the strategy has run.
-fn alone(fake: Fake, name: &str) -> io::Result<(Option<u64>, usize)> {
+fn alone(fake: Fake, name: &str) -> Result<(Option<u64>, usize), Halt> {
     let mut driver = Driver::new(fake, Budget { samples: Some(50), ..Budget::default() });
     let survey = Survey::begin(&mut driver, settings(), BTreeSet::new()).unwrap();
     driver.runner.log.clear();

@@ -4,6 +4,7 @@
 use super::fake::{Fake, statement, survey};
 use crate::{
     driver::{Driver, budget::Budget},
+    need::{Halt, Need},
     survey::Stop,
 };
 use delay_sim::wire::{Draw, Fact, Schedule};
@@ -81,7 +82,7 @@ fn only_much_work_is_worth_a_fast_build() {
     ] {
         let mut driver = Driver::new(Fake { steps, ..cluster(20) }, Budget { may_ask_for_fast_build: true, ..budget });
         assert_eq!(
-            matches!(survey(&mut driver, &[]), Err(Stop::Postponed { needs_fast_build: true })),
+            matches!(survey(&mut driver, &[]), Err(Stop::Halted(Halt::Needs(Need::FastBuild)))),
             asks,
             "{steps} steps, {budget:?}"
         );

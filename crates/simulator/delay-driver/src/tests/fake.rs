@@ -3,6 +3,7 @@
 use crate::{
     driver::{Driver, Runner, budget::Budget},
     execution::Execution,
+    need::Halt,
     phases::explore,
     result::statement::Statement,
     risk::Risk,
@@ -98,7 +99,7 @@ pub(super) fn settings() -> Settings {
 }
 
 impl Runner for Fake {
-    fn run(&mut self, requested: &Schedule, limits: Limits) -> io::Result<Execution> {
+    fn run(&mut self, requested: &Schedule, limits: Limits) -> Result<Execution, Halt> {
         let swept: Vec<u64> = requested.sweep.iter().map(|visit| visit.place).collect();
         let mut schedule = Schedule { sweep: Vec::new(), ..requested.clone() };
         schedule.deviations.extend(swept.iter().map(|place| deviation(*place as u32, delay::LONG)));

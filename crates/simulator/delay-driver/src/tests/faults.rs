@@ -3,6 +3,7 @@
 use crate::{
     driver::{Driver, Runner, budget::Budget},
     execution::Execution,
+    need::Halt,
     phases::explore,
     result::statement::Statement,
     search::minimise::confirm,
@@ -10,7 +11,7 @@ use crate::{
     tests::fake::{FAILED, deviation},
 };
 use delay_sim::wire::{Branch, Effect, Fact, Fault, FaultPoint, Limits, Schedule, Settings, Taken};
-use std::{collections::BTreeSet, io, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 const ROUNDS: u32 = 3;
 /// Each crash offers more states than it turns out to have.
@@ -25,7 +26,7 @@ struct Loop {
 }
 
 impl Runner for Loop {
-    fn run(&mut self, schedule: &Schedule, _: Limits) -> io::Result<Execution> {
+    fn run(&mut self, schedule: &Schedule, _: Limits) -> Result<Execution, Halt> {
         let facts = [Fact::HasBody, Fact::HasOrders, Fact::MayCrash].map(|fact| (fact, String::new()));
         let mut execution = Execution { facts: facts.into(), ..Execution::default() };
         if let [crash] = &schedule.deviations[..] {

@@ -4,15 +4,16 @@ use super::fake::{FAILED, deviation, settings};
 use crate::{
     driver::{Driver, Runner, budget::Budget},
     execution::Execution,
+    need::Halt,
 };
 use delay_sim::wire::{End, Fact, Limits, Schedule, Suspect, delay};
-use std::{io, time::Duration};
+use std::time::Duration;
 
 /// A test that takes five seconds, and fails whenever its guard expires: in a probe, or because a task is late.
 struct SlowGuardedTest;
 
 impl Runner for SlowGuardedTest {
-    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
+    fn run(&mut self, schedule: &Schedule, limits: Limits) -> Result<Execution, Halt> {
         let mut execution = Execution { facts: [(Fact::HasBody, String::new())].into(), ..Execution::default() };
         if !schedule.deviations.is_empty() {
             execution.facts.insert(Fact::Suspects, Suspect { scope: 7, nanoseconds: 0 }.to_string());

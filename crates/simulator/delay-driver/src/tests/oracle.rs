@@ -3,13 +3,14 @@
 use crate::{
     driver::{Driver, Runner, budget::Budget},
     execution::{Execution, Failure},
+    need::Halt,
     oracle::{RUNS_MAX, SerialRun},
 };
 use delay_sim::{
     scenario::{Call, Scenario, Source, Status, Tempo, Text},
     wire::{Fact, Limits, Schedule, Settings, mix},
 };
-use std::{collections::VecDeque, io, rc::Rc, time::Duration};
+use std::{collections::VecDeque, rc::Rc, time::Duration};
 
 /// The calls: 0 and 1 push that number, 2 pops, 3 gives the length, and 4 pops but waits while the queue is empty.
 const CALLS: u64 = 5;
@@ -101,7 +102,7 @@ impl Interleaver {
 struct Queue;
 
 impl Runner for Queue {
-    fn run(&mut self, schedule: &Schedule, _: Limits) -> io::Result<Execution> {
+    fn run(&mut self, schedule: &Schedule, _: Limits) -> Result<Execution, Halt> {
         let scenario = schedule.settings.scenario.as_ref().unwrap();
         let call = |(_, call): (usize, usize)| Call {
             status: Status::NotBegun,

@@ -4,13 +4,14 @@ use crate::{
     driver::{Driver, Runner, budget::Budget},
     execution::{Execution, Failure},
     judge::finding_names::effects_of_requests,
+    need::Halt,
 };
 use delay_sim::{
     http::{BODY_BYTES_MAX, Message},
     scenario::{Call, Callable, Form, REQUESTS, Role, Scenario, Source, Status, Text},
     wire::{Fact, Limits, Schedule, Settings, mix},
 };
-use std::{io, rc::Rc, time::Duration};
+use std::{rc::Rc, time::Duration};
 
 const POST: &str = "POST /a HTTP/1.1\r\n\r\n";
 const GET: &str = "GET /a HTTP/1.1\r\n\r\n";
@@ -37,7 +38,7 @@ fn failure(left: &str, right: &str) -> Call {
 struct Service<F>(F);
 
 impl<F: Fn(Option<&[usize]>, u64) -> Vec<Call>> Runner for Service<F> {
-    fn run(&mut self, schedule: &Schedule, _: Limits) -> io::Result<Execution> {
+    fn run(&mut self, schedule: &Schedule, _: Limits) -> Result<Execution, Halt> {
         let order = schedule.settings.scenario.as_ref().unwrap().serial.as_ref().map(|(order, _)| &order[..]);
         let mut calls = self.0(order, mix(schedule.seed, order.is_some().into()));
         for slot in (0..2).filter(|slot| order.is_some_and(|order| !order.contains(slot))) {

@@ -4,12 +4,13 @@ use super::fake::{FAILED, Fake, deviation, places_of, settings, statement};
 use crate::{
     driver::{Driver, Runner, budget::Budget, excuse::Excuse},
     execution::{Execution, Outcome},
+    need::Halt,
 };
 use delay_sim::{
     scenario::{Scenario, Tempo},
     wire::{Fact, Limits, Pace, Schedule, Settings, Switch, delay},
 };
-use std::{collections::HashSet, io, time::Duration};
+use std::{collections::HashSet, time::Duration};
 
 const SIGSEGV: i32 = 11;
 const GUARD: u64 = 7;
@@ -32,7 +33,7 @@ struct Failing {
 const PLAIN: Failing = Failing { status: FAILED, facts: &[], probe: (FAILED, &[]), usual: &[] };
 
 impl Runner for Failing {
-    fn run(&mut self, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
+    fn run(&mut self, schedule: &Schedule, limits: Limits) -> Result<Execution, Halt> {
         let (status, facts) = match limits.probe {
             GUARD => self.probe,
             _ if schedule.deviations.is_empty() || limits.pace != Pace::Virtual => (0, self.usual),

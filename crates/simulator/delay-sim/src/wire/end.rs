@@ -26,7 +26,9 @@ named! {
         WantsRealChildren = "wants-real-children",
         /// The program listens beside a real child process, and another process has that port. The text says which port.
         PortIsTaken = "port-is-taken",
-        /// A named server takes no connection. The text is the address and the error.
+        /// An allowed address has refused the connection. The text is that address.
+        ServerRefuses = "server-refuses",
+        /// A named server takes no connection for another reason. The text is the address and the error.
         ServerIsDown = "server-is-down",
         /// A real child needs a directory to be [released](crate::places). The text is that directory, from
         /// [`encode_path`](crate::places::encode_path).

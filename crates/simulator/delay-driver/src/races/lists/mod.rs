@@ -18,6 +18,7 @@ use super::searches::{check_serial_order, settings_for};
 use crate::{
     driver::Driver,
     execution::mismatch::{Severity, operation_of},
+    need::Halt,
     search::minimise::confirm,
     survey::{Stop, Survey},
 };
@@ -26,10 +27,7 @@ use delay_sim::scenario::{Callable, Role, Scenario, Status};
 use racer::{Depth, Found, Racer, Reach, severity};
 use ranges::{observers, with_role};
 use sizes::Sizes;
-use std::{
-    collections::{HashSet, VecDeque},
-    io,
-};
+use std::collections::{HashSet, VecDeque};
 
 /// The schedules that a default search runs after the baseline.
 const DEFAULT_SCHEDULES: u64 = 10_000;
@@ -66,7 +64,7 @@ impl Generator<'_> {
     }
 
     /// The results of all observers after the calls `before`, unless some call does not return.
-    fn observe(&mut self, before: &[usize]) -> io::Result<Option<Vec<String>>> {
+    fn observe(&mut self, before: &[usize]) -> Result<Option<Vec<String>>, Halt> {
         let mut results = Vec::new();
         for after in self.observers.clone() {
             let serial = self.racer.run_in_turn(before.to_vec(), after)?;
@@ -91,7 +89,7 @@ impl Generator<'_> {
     }
 
     /// Goes on to the next state that differs from all before. Returns false if there is none with at most so many `calls`.
-    fn enter_next_state(&mut self, calls: usize) -> io::Result<bool> {
+    fn enter_next_state(&mut self, calls: usize) -> Result<bool, Halt> {
         while let Some(before) = self.unvisited.pop_front_if(|before| before.len() <= calls) {
             if self.observe(&before)?.is_some_and(|results| self.states.insert(results)) {
                 self.unvisited.extend(self.racing.iter().map(|call| [&before[..], &[*call]].concat()));
@@ -103,7 +101,7 @@ impl Generator<'_> {
     }
 
     /// The next pair from a state that at most so many `calls` reach.
-    fn next_pair(&mut self, calls: usize) -> io::Result<Option<Scenario>> {
+    fn next_pair(&mut self, calls: usize) -> Result<Option<Scenario>, Halt> {
         let count = self.racing.len();
         if self.state.1 == count * count && !self.enter_next_state(calls)? {
             return Ok(None);

@@ -7,6 +7,7 @@ use crate::{
         Execution,
         mismatch::{Severity, operation_of},
     },
+    need::Halt,
     races::searches::{BOUNDED_SCHEDULES_MAX, default_schedule, settings_for},
     search::{Searched, find_bounded_failure},
     survey::{Stop, Survey},
@@ -15,7 +16,7 @@ use delay_sim::{
     scenario::{Callable, Scenario},
     wire::{Schedule, mix},
 };
-use std::{io, rc::Rc, time::Duration};
+use std::{rc::Rc, time::Duration};
 
 /// The maximum number of schedules for a random scenario, or for the single delays at a large size.
 const SAMPLED_SCHEDULES_MAX: u64 = 40;
@@ -91,7 +92,12 @@ impl Racer<'_> {
         known.map(|it| severity(&it.execution)).min()
     }
 
-    fn search(&mut self, scenario: &Scenario, depth: Depth, counts: impl Fn(Severity) -> bool) -> io::Result<Searched> {
+    fn search(
+        &mut self,
+        scenario: &Scenario,
+        depth: Depth,
+        counts: impl Fn(Severity) -> bool,
+    ) -> Result<Searched, Halt> {
         let (delays, schedules) = match depth {
             Depth::EverySingleDelay => (Some(1), BOUNDED_SCHEDULES_MAX),
             Depth::FirstSingleDelays => (Some(1), SAMPLED_SCHEDULES_MAX),
@@ -134,7 +140,7 @@ impl Racer<'_> {
     }
 
     /// Removes calls, and moves racing calls before the race, for as long as a search still finds a failure that is as severe.
-    fn shrink(&mut self, mut found: Found, depth: Depth) -> io::Result<Found> {
+    fn shrink(&mut self, mut found: Found, depth: Depth) -> Result<Found, Halt> {
         let time = if self.found.is_empty() {
             SHRINKING_TIME
         } else {
@@ -166,7 +172,7 @@ impl Racer<'_> {
     }
 
     /// Runs a scenario without racing calls.
-    pub(super) fn run_in_turn(&mut self, before: Vec<usize>, after: Vec<usize>) -> io::Result<Rc<Execution>> {
+    pub(super) fn run_in_turn(&mut self, before: Vec<usize>, after: Vec<usize>) -> Result<Rc<Execution>, Halt> {
         let settings = settings_for(self.survey, Scenario { after, ..self.scenario(before, vec![Vec::new()]) });
         self.driver.serial_run(&default_schedule(self.driver, &settings), &[])
     }

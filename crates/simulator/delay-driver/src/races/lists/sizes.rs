@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     execution::Execution,
+    need::Halt,
     races::searches::{default_schedule, settings_for},
     survey::Stop,
 };
@@ -21,7 +22,6 @@ use delay_sim::{
 use std::{
     cmp::Reverse,
     collections::{BTreeSet, HashMap, VecDeque},
-    io,
     time::Duration,
 };
 
@@ -84,7 +84,7 @@ fn count_new_stacks(paths: Vec<Vec<u32>>) -> Vec<usize> {
 }
 
 /// The sizes at which a call of `series` takes a new path, after the calls of `fill`.
-fn find_sizes(racer: &mut Racer<'_>, fill: &[usize], series: &Series) -> io::Result<Vec<Size>> {
+fn find_sizes(racer: &mut Racer<'_>, fill: &[usize], series: &Series) -> Result<Vec<Size>, Halt> {
     let mut scenario = racer.scenario(fill.to_vec(), vec![series.clone()]);
     scenario.serial = Some((scenario.racing_slots().collect(), Tempo::Settled));
     let execution = racer.driver.narrate(&default_schedule(racer.driver, &settings_for(racer.survey, scenario)))?;
@@ -96,7 +96,7 @@ fn find_sizes(racer: &mut Racer<'_>, fill: &[usize], series: &Series) -> io::Res
 
 /// The first series whose result shows that the call `filling` has happened. One without a large range has to take the entry
 /// out, as `pop` does, or repeating it would show nothing more.
-fn find_reader(racer: &mut Racer<'_>, filling: usize) -> io::Result<Option<Series>> {
+fn find_reader(racer: &mut Racer<'_>, filling: usize) -> Result<Option<Series>, Halt> {
     let mut candidates = racer.series.clone();
     candidates.retain(|it| !racer.calls[it[0]].role.is_blocking());
     candidates.sort_by_key(|it| (it.len() == 1, it[0] == filling));
@@ -120,7 +120,7 @@ fn racing_series(racer: &Racer<'_>) -> Vec<Series> {
 
 impl Sizes {
     /// Finds the sizes at which the value grows, the most unusual first.
-    fn find_growth(&mut self, racer: &mut Racer<'_>) -> io::Result<()> {
+    fn find_growth(&mut self, racer: &mut Racer<'_>) -> Result<(), Halt> {
         let mut filling = None;
         for series in racing_series(racer).into_iter().filter(|it| it.len() > 1) {
             let sizes = find_sizes(racer, &[], &series)?;

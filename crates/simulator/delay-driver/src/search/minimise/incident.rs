@@ -1,10 +1,9 @@
 //! Makes an incident as mild as its failure allows: fewer faults, then smaller partitions and shorter outages.
 
 use super::Minimiser;
-use crate::{driver::budget::Budget, search::random_incidents::Incidents};
+use crate::{driver::budget::Budget, need::Halt, search::random_incidents::Incidents};
 use delay_formats::shrink::remove_unneeded;
 use delay_sim::wire::{Disruption, Draw, Explorer, Fact, Fault, Injection, MILLISECOND, Schedule, Settings, Switch};
-use std::io;
 
 /// A change to one fault can make another unnecessary, so all are tried again, up to this many times.
 const ROUNDS_MAX: usize = 3;
@@ -48,7 +47,7 @@ fn milder(injection: &Injection, end: u64) -> Vec<Injection> {
 impl Minimiser<'_> {
     /// Leaving out latency or a fault shifts all later events away from their faults. So after shrinking the incident, this samples
     /// new ones without latency: first without outages, so that a failure is not taken for a risk, and then with fewer faults.
-    pub(super) fn reduce_incident(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+    pub(super) fn reduce_incident(&mut self, schedule: &Schedule) -> Result<Schedule, Halt> {
         let smallest = self.shrink(schedule)?;
         let execution = self.driver.run_to_end(&smallest)?;
         let smallest = execution.resolved(&smallest);
@@ -68,7 +67,7 @@ impl Minimiser<'_> {
     }
 
     /// Looks for the same failure among random incidents that have no latency or other environment, and at most so many `faults`.
-    fn sample_failure(&mut self, settings: &Settings, faults: u32) -> io::Result<Option<Schedule>> {
+    fn sample_failure(&mut self, settings: &Settings, faults: u32) -> Result<Option<Schedule>, Halt> {
         let Some(incidents) = Incidents::measure(self.driver, settings)? else { return Ok(None) };
         let max_delays = Some(faults.min(self.driver.budget.max_delays.unwrap_or(u32::MAX)));
         let budget = Budget { max_delays, explorer: Some(Explorer::Rr), ..self.driver.budget };
@@ -87,7 +86,7 @@ impl Minimiser<'_> {
         Ok(None)
     }
 
-    fn shrink(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+    fn shrink(&mut self, schedule: &Schedule) -> Result<Schedule, Halt> {
         let (mut schedule, mut injections) = (schedule.clone(), schedule.injections().to_vec());
         for _ in 0..ROUNDS_MAX {
             let before = schedule.with_injections(&injections);
@@ -108,7 +107,7 @@ impl Minimiser<'_> {
     }
 
     /// Replaces the fault at `index` with a milder one that keeps the failure. Returns whether there was one.
-    fn soften(&mut self, schedule: &Schedule, injections: &mut [Injection], index: usize) -> io::Result<bool> {
+    fn soften(&mut self, schedule: &Schedule, injections: &mut [Injection], index: usize) -> Result<bool, Halt> {
         let original = injections[index].clone();
         for other in milder(&original, self.failure.totals.nanoseconds / MILLISECOND) {
             injections[index] = other;

@@ -6,12 +6,13 @@ mod incident;
 use crate::{
     driver::{Divergence, Driver, budget::Budget, shares::Work},
     execution::{Execution, Outcome},
+    need::Halt,
     risk::{Risk, Search},
     search::{find_execution, strategies::Sampler},
 };
 use delay_formats::shrink::remove_unneeded;
 use delay_sim::wire::{Branch, Deviation, End, Explorer, Fact, LATENESS, Pace, Schedule, Switch, delay};
-use std::{collections::BTreeSet, io, rc::Rc, time::Duration};
+use std::{collections::BTreeSet, rc::Rc, time::Duration};
 
 /// The maximum number of schedules in one search for a simpler schedule with the same failure.
 const SEARCH_SCHEDULES_MAX: u64 = 500;
@@ -106,7 +107,7 @@ pub fn confirm(
     schedule: &Schedule,
     failure: &Execution,
     origin: &str,
-) -> io::Result<Result<Finding, Unconfirmed>> {
+) -> Result<Result<Finding, Unconfirmed>, Halt> {
     let (now, schedule) = (driver.runner.elapsed(), &failure.up_to_failure(schedule.clone()));
     let mut minimiser = Minimiser {
         search_deadline: now.saturating_add(driver.time_for(Work::Minimising).max(SEARCH_TIME_MIN)),
@@ -167,7 +168,7 @@ impl Minimiser<'_> {
     }
 
     /// Whether `schedule` ends in the same failure before the deadline.
-    fn still_fails(&mut self, schedule: &Schedule) -> io::Result<bool> {
+    fn still_fails(&mut self, schedule: &Schedule) -> Result<bool, Halt> {
         let Some(time_left) = self.time_left() else { return Ok(false) };
         let mut limits = self.driver.budget.limits(Duration::MAX);
         limits.milliseconds = limits.milliseconds.min(time_left.as_millis().try_into().unwrap_or(u32::MAX));
@@ -177,7 +178,7 @@ impl Minimiser<'_> {
     }
 
     /// Removes the deviations that the failure does not need, and prefers `rr`, whose order is tokio's usual one.
-    fn remove_deviations(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+    fn remove_deviations(&mut self, schedule: &Schedule) -> Result<Schedule, Halt> {
         let with =
             |deviations: &[Deviation]| Schedule::new(schedule.settings.clone(), schedule.seed, deviations.to_vec());
         let smallest = with(&remove_unneeded(schedule.deviations.clone(), |rest| self.still_fails(&with(rest)))?);
@@ -190,7 +191,7 @@ impl Minimiser<'_> {
     }
 
     /// Removes deviations, and then searches for another schedule of `rr` that shows the failure with fewer delays.
-    fn reduce_delays(&mut self, schedule: &Schedule) -> io::Result<Schedule> {
+    fn reduce_delays(&mut self, schedule: &Schedule) -> Result<Schedule, Halt> {
         let (schedule, failure) = (self.remove_deviations(schedule)?, self.failure);
         let explorer_cost = if schedule.settings.explorer == Explorer::Rr { 0 } else { OTHER_EXPLORER_COST };
         let cost = schedule.deviations.len() as u32 + explorer_cost;
@@ -216,7 +217,7 @@ impl Minimiser<'_> {
     }
 
     /// Gives each crash the simplest state of the disk that shows the failure.
-    fn simplify_crashes(&mut self, mut schedule: Schedule) -> io::Result<Schedule> {
+    fn simplify_crashes(&mut self, mut schedule: Schedule) -> Result<Schedule, Halt> {
         if !self.failure.has(Fact::Crashes) || self.time_left().is_none() {
             return Ok(schedule);
         }
@@ -239,7 +240,7 @@ impl Minimiser<'_> {
     /// Tries a lateness that was found on several threads at the same operation on the one thread that the test is written for.
     ///
     /// The search on one thread may not have tried that step, because steps of one thread do not race.
-    fn prefer_one_thread(&mut self, schedule: Schedule) -> io::Result<Schedule> {
+    fn prefer_one_thread(&mut self, schedule: Schedule) -> Result<Schedule, Halt> {
         let is_late_on_several = self.failure.has(Fact::IsConverted) && self.failure.has(Fact::IsLate);
         let ([late], true, Some(_)) = (&schedule.deviations[..], is_late_on_several, self.time_left()) else {
             return Ok(schedule);
@@ -257,7 +258,7 @@ impl Minimiser<'_> {
     }
 
     /// Looks for the least lateness that shows the failure: first at the same step, and then at other steps.
-    fn reduce_lateness(&mut self, mut schedule: Schedule) -> io::Result<Schedule> {
+    fn reduce_lateness(&mut self, mut schedule: Schedule) -> Result<Schedule, Halt> {
         let Some(late) = schedule.deviations.iter().position(|it| it.alternative > delay::LATE) else {
             return Ok(schedule);
         };
