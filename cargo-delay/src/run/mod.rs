@@ -280,7 +280,7 @@ fn work(
         match request
             .save(&files.request)
             .map_err(|error| Error::File { path: files.request.clone(), error })
-            .and_then(|()| execute(test, &files, control, plan.provisional, &on_news))
+            .and_then(|()| execute(test, &files, &|| control.wish(), plan.provisional, &on_news))
         {
             Ok(run) => {
                 if plan.on_failure == OnFailure::Stop && !run.status().is_success() && !run.story.is_postponed {
@@ -312,11 +312,12 @@ impl Files {
     }
 }
 
-/// Runs one test to its end. `on_news` is called after each look at its events, with the latest progress if there were any.
+/// Runs one test to its end, or until `wish` says that it has to stop. `on_news` is called after each look at its events, with the
+/// latest progress if there were any.
 fn execute(
     test: &Test,
     files: &Files,
-    control: &Control<'_>,
+    wish: &dyn Fn() -> Wish,
     provisional: Option<&Provisional>,
     on_news: &dyn Fn(&mut Story, Option<Progress>),
 ) -> Result<TestRun, Error> {
@@ -344,7 +345,7 @@ fn execute(
             family.kill();
             break (child.kill().and_then(|()| child.wait()).map_err(failed)?, excess);
         }
-        stop.enact(control.wish(), &mut child, files).map_err(failed)?;
+        stop.enact(wish(), &mut child, files).map_err(failed)?;
     };
     drop(watchdog);
     output.wait(LEAK);
@@ -571,10 +572,8 @@ pub(crate) mod tests {
         interrupt.signal();
         interrupt.signal();
         assert!(run_all(&tests, 1, OnFailure::GoOn, &interrupt).is_empty(), "nothing starts after a signal");
-        let control =
-            Control { interrupt: &interrupt, halted: AtomicBool::new(false), abandoned: AtomicBool::new(false) };
         let files = Files::new(directory.path(), 0);
-        let run = execute(&tests[0], &files, &control, None, &|_, _| {}).unwrap();
+        let run = execute(&tests[0], &files, &|| interrupt.wish(), None, &|_, _| {}).unwrap();
         assert_eq!(run.status(), Status::Stopped);
     }
 
