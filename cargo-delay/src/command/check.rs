@@ -8,7 +8,7 @@ use crate::{
     cli::{CheckArgs, OutputArgs},
     exit::{code::Code, error::Error},
     report::{style::WARNING, terminal::Terminal},
-    run::{self, interrupt::Interrupt, outcome::TestRun},
+    run::{interrupt::Interrupt, outcome::TestRun, pool},
     suite::discover::Test,
 };
 use delay_formats::protocol::{Command, ErrorKind, Extent, Kind, Verdict};
@@ -28,7 +28,7 @@ pub(crate) fn check(arguments: &CheckArgs, output: &OutputArgs) -> Result<Code, 
     let workspace = Workspace::load(cargo)?;
     let observers = chosen(find(Kind::Observer, &workspace, cargo, output)?.tests, observer.as_deref())?;
     let extent = if *part { Extent::Part } else { Extent::Whole };
-    let runs = run::each(&observers, Command::Check { recordings, extent }, &Interrupt::listen()?)?;
+    let runs = pool::each(&observers, Command::Check { recordings, extent }, &Interrupt::listen()?)?;
     let somebody_heard = runs.iter().any(|run| !is_unheard(run));
     let mut terminal = Terminal::stderr(verbosity(output));
     for (test, run) in observers.iter().zip(&runs) {

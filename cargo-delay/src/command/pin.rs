@@ -13,9 +13,9 @@ use crate::{
     exit::{code::Code, error::Error},
     report::style::{GOOD, WARNING},
     run::{
-        self,
         interrupt::Interrupt,
         outcome::{Leave, Status},
+        pool,
     },
     suite::{discover::Test, filter::near_test, trace_header::TraceHeader},
 };
@@ -223,7 +223,7 @@ impl Pinner<'_> {
         let scratch = tempfile::tempdir().map_err(|error| Error::File { path: env::temp_dir(), error })?;
         let to = scratch.path().join("followed.trace");
         let request = Command::Follow { trace: trace.display().to_string(), to: to.display().to_string() };
-        let run = run::one(test, request, &self.interrupt)?;
+        let run = pool::one(test, request, &self.interrupt)?;
         if run.leave == Leave::Stopped {
             return Err(Error::Interrupted);
         }

@@ -9,9 +9,9 @@ use crate::{
     exit::{code::Code, error::Error},
     report::terminal::Terminal,
     run::{
-        self,
         interrupt::Interrupt,
         outcome::{Story, TestRun},
+        pool,
     },
     suite::{
         discover::{Found, Test},
@@ -50,7 +50,7 @@ pub(crate) fn replay(arguments: &ReplayArgs, output: &OutputArgs) -> Result<Code
     if *attach != AttachArgs::default() {
         return attach::attach(test, &trace, attach);
     }
-    let run = run::one(test, Command::Replay { trace: trace.to_string_lossy().into_owned() }, &Interrupt::listen()?)?;
+    let run = pool::one(test, Command::Replay { trace: trace.to_string_lossy().into_owned() }, &Interrupt::listen()?)?;
     let mut terminal = Terminal::stderr(verbosity(output));
     match &run.story.replayed {
         Some(replayed) => terminal.replayed(test, replayed, &run),

@@ -5,6 +5,7 @@ use super::{
     OnFailure, Plan, RunEvent,
     interrupt::Wish,
     outcome::{Leave, Status, TestRun},
+    pool,
 };
 use crate::{exit::error::Error, suite::discover::Test};
 use delay_formats::protocol::{ErrorKind, Verdict};
@@ -37,7 +38,7 @@ impl Restarts {
     pub(super) fn new(plan: &Plan<'_>, first: usize) -> Result<Self, Error> {
         let entry = |(index, test)| Entry { index, test, is_started: false, postponed: None };
         let entries = (first..).zip(plan.tests.iter().cloned()).map(entry).collect();
-        Ok(Self { entries, scratch: super::scratch_directory()? })
+        Ok(Self { entries, scratch: pool::scratch_directory()? })
     }
 
     /// Runs the remaining tests with the settings of a `plan`, and removes those that get a result. Returns whether the run goes on.
@@ -48,7 +49,7 @@ impl Restarts {
     ) -> Result<ControlFlow<()>, Error> {
         let (entries, mut ended, mut has_failed) = (&mut self.entries, Vec::new(), false);
         let tests: Vec<Test> = entries.iter().map(|entry| entry.test.clone()).collect();
-        super::run_in(self.scratch.path(), &plan.with(&tests), |event| {
+        pool::run_in(self.scratch.path(), &plan.with(&tests), |event| {
             let event = match event {
                 RunEvent::Started(at) if mem::replace(&mut entries[at].is_started, true) => RunEvent::Quiet,
                 RunEvent::Ended(at, run) if run.story.is_postponed => {

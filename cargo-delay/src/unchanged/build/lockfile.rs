@@ -70,7 +70,7 @@ impl Files {
         write(&self.before, &self.read()?)?;
         let ((reader, writer), mut command) = (io::pipe()?, Command::new(env::current_exe()?));
         command.env(GUARD_ENV, serde_json::to_string(self)?).stdin(reader).stdout(Stdio::null());
-        crate::run::detach(&mut command);
+        crate::run::child::detach(&mut command);
         Ok((command.spawn()?, writer))
     }
 }
