@@ -11,6 +11,7 @@
 
 mod abandoned;
 mod activity;
+mod admission;
 pub(crate) mod children;
 mod inbound;
 mod leftovers;
