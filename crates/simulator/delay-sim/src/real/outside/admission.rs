@@ -185,6 +185,6 @@ impl Outside {
     /// The real descriptor behind a simulated `socket` that stands for a Unix socket.
     pub(crate) fn unix_link(&self, devices: &Devices, socket: usize) -> Option<i32> {
         let link = &self.links[devices.servers.connection_of(socket)?];
-        link.is_unix.then_some(link.fd)
+        link.is_unix.then_some(link.fd())
     }
 }

@@ -6,6 +6,7 @@
 //!
 //! Invariant: a real listener is bound to a loopback address, even if the test listens on all addresses.
 
+use super::pump::{Pump, READ_BYTES};
 use crate::{
     devices::kernel::KernelDevice,
     kernel::{Answer, Endpoint, Kernel, Socket},
@@ -14,12 +15,10 @@ use crate::{
     wire::End,
 };
 use std::{
-    io::{self, ErrorKind, Read as _, Write as _},
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
+    io::{self, ErrorKind},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream},
     time::Duration,
 };
-
-const READ_BYTES: usize = 64 << 10;
 
 /// How long to retry when the test's hard-coded port is in use. A parallel test may hold the port, but releases it after each schedule.
 const PORT_PATIENCE: Duration = Duration::from_secs(1);
@@ -34,11 +33,10 @@ struct Port {
 
 /// A child's connection, and the simulated client socket that stands for the child.
 struct Caller {
-    real: TcpStream,
+    child: Pump,
     socket: usize,
+    /// The child's bytes for which the simulated socket has had no room yet.
     to_test: Vec<u8>,
-    to_child: Vec<u8>,
-    child_has_ended: bool,
     test_has_ended: bool,
 }
 
@@ -137,14 +135,13 @@ impl Caller {
         let socket = kernel.add_socket(Socket::new(0, to.ip(), true));
         // The result is ignored, because `connect` never finishes at once. A refusal shows at the first read.
         _ = kernel.connect(socket, Endpoint::destination(0, to), Answer::Usual);
-        let (to_test, to_child, child_has_ended, test_has_ended) = Default::default();
-        Some(Self { real, socket, to_test, to_child, child_has_ended, test_has_ended })
+        Some(Self { child: Pump::new(real.into()), socket, to_test: Vec::new(), test_has_ended: false })
     }
 
     /// Returns whether any bytes have moved, or `None` once the connection is over.
     fn relay(&mut self, kernel: &mut Kernel) -> Option<bool> {
         let has_moved = self.relay_to_child(kernel)? | self.relay_to_test(kernel)?;
-        (!self.child_has_ended || !self.test_has_ended).then_some(has_moved)
+        (!self.child.has_ended() || !self.test_has_ended).then_some(has_moved)
     }
 
     fn relay_to_test(&mut self, kernel: &mut Kernel) -> Option<bool> {
@@ -152,19 +149,17 @@ impl Caller {
         if kernel.other_end(self.socket).is_none() {
             return Some(false);
         }
-        if self.to_test.is_empty() && !self.child_has_ended {
-            self.to_test.resize(READ_BYTES, 0);
-            let result = self.real.read(&mut self.to_test);
-            self.to_test.truncate(*result.as_ref().unwrap_or(&0));
-            match result {
-                Ok(0) => {
-                    self.child_has_ended = true;
-                    _ = kernel.shutdown(self.socket, libc::SHUT_WR);
-                    return Some(true);
-                }
-                Err(error) if error.kind() != ErrorKind::WouldBlock => return None,
-                _ => {}
+        if self.to_test.is_empty()
+            && let Some(bytes) = self.child.read()
+        {
+            if self.child.has_failed() {
+                return None;
             }
+            if bytes.is_empty() {
+                _ = kernel.shutdown(self.socket, libc::SHUT_WR);
+                return Some(true);
+            }
+            self.to_test = bytes;
         }
         if self.to_test.is_empty() {
             return Some(false);
@@ -176,22 +171,20 @@ impl Caller {
     }
 
     fn relay_to_child(&mut self, kernel: &mut Kernel) -> Option<bool> {
-        if self.to_child.is_empty() && !self.test_has_ended {
+        let has_moved = if !self.child.is_flushed() {
+            self.child.flush()
+        } else if self.test_has_ended {
+            // The test can still reset a connection after it has ended its own direction.
+            return kernel.other_end(self.socket).map(|_| false);
+        } else {
             match kernel.receive_bytes(self.socket, READ_BYTES, false) {
-                Ok(bytes) if bytes.is_empty() => {
-                    self.test_has_ended = true;
-                    return self.real.shutdown(Shutdown::Write).ok().map(|()| true);
+                Ok(bytes) => {
+                    self.test_has_ended = bytes.is_empty();
+                    self.child.write(&bytes, self.test_has_ended) || self.test_has_ended
                 }
-                Ok(bytes) => self.to_child = bytes,
                 Err(error) => return (error == libc::EAGAIN).then_some(false),
             }
-        }
-        if self.to_child.is_empty() {
-            return kernel.other_end(self.socket).map(|_| false);
-        }
-        match self.real.write(&self.to_child) {
-            Ok(length) => Some(self.to_child.drain(..length).len() > 0),
-            Err(error) => (error.kind() == ErrorKind::WouldBlock).then_some(false),
-        }
+        };
+        (!self.child.has_failed()).then_some(has_moved)
     }
 }

@@ -3,7 +3,7 @@
 //! The simulator knows no password. So when the program closes the session that has created such a database, the simulator keeps
 //! that session, and uses it at the end of the execution.
 
-use super::{Outside, links::Link};
+use super::{Outside, pump::Pump};
 use crate::{
     devices::{Devices, servers::Delivery},
     machine::real_time,
@@ -20,16 +20,16 @@ const READY: &[u8] = b"Z\0\0\0\x05I";
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Runs `sql` in a session that has no other request. Returns whether that has dropped a database.
-fn execute(link: &mut Link, sql: &str) -> bool {
-    link.write(&[b"Q", &(sql.len() as u32 + 5).to_be_bytes()[..], sql.as_bytes(), b"\0"].concat(), false);
+fn execute(session: &mut Pump, sql: &str) -> bool {
+    session.write(&[b"Q", &(sql.len() as u32 + 5).to_be_bytes()[..], sql.as_bytes(), b"\0"].concat(), false);
     let (start, mut answer) = (real_time::now(), Vec::new());
-    while let Some(interest) = link.interest()
+    while let Some(interest) = session.interest()
         && !answer.ends_with(READY)
         && real_time::since(start) < ANSWER_TIME_MAX
     {
         real_time::nap(&mut [interest], ANSWER_TIME_MAX / 100);
-        link.flush();
-        answer.extend(link.read().unwrap_or_default());
+        session.flush();
+        answer.extend(session.read().unwrap_or_default());
     }
     answer.windows(DROPPED.len()).any(|it| it == DROPPED)
 }
@@ -41,12 +41,11 @@ impl Outside {
         let is_kept = is_idle
             && self.links[connection].is_open()
             && !devices.servers.created.left_by(connection, &self.access.disposable).is_empty();
-        if is_kept {
-            let mut link = self.links[connection].take();
+        if is_kept && let Some(mut session) = self.links[connection].take() {
             // These release the locks of the session, as its end would.
-            execute(&mut link, "ROLLBACK");
-            execute(&mut link, "DISCARD ALL");
-            self.kept_sessions.push((connection, link));
+            execute(&mut session, "ROLLBACK");
+            execute(&mut session, "DISCARD ALL");
+            self.kept_sessions.push((connection, session));
         }
         is_kept
     }
@@ -70,16 +69,14 @@ impl Outside {
             self.keep_session(devices, connection);
         }
         self.end_abandoned_requests(scheduler, devices);
-        for (connection, mut link) in std::mem::take(&mut self.kept_sessions) {
+        for (connection, mut session) in std::mem::take(&mut self.kept_sessions) {
             for left in devices.servers.created.left_by(connection, &self.access.disposable) {
-                if execute(&mut link, &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", left.name)) {
+                if execute(&mut session, &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", left.name)) {
                     let dropped = Database { exists: false, ..left.database };
                     scheduler.facts.text_mut(Fact::Databases).extend([dropped.to_string(), "\t".to_owned()]);
                 }
             }
-            link.write(TERMINATE, true);
-            link.is_abandoned = true;
-            link.close_if_abandoned();
+            session.write(TERMINATE, true);
         }
     }
 }

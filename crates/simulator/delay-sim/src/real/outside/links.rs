@@ -1,33 +1,33 @@
-//! Makes a real connection to a server, and moves its bytes. `admission.rs` decides which servers a test may reach.
+//! Makes a real connection to a server, and keeps its state. `admission.rs` decides which servers a test may reach.
 
+use super::pump::Pump;
 use crate::machine::{
     errno::{checked, errno},
     real_time::{self, Mark},
 };
 use libc::{pollfd, sockaddr};
-use std::{mem, time::Duration};
+use std::{
+    mem,
+    os::fd::{FromRawFd as _, OwnedFd},
+    time::Duration,
+};
 
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
-const READ_BYTES: usize = 64 << 10;
 
-/// A real connection to a server.
+/// A real connection to a server. If a write fails, the next read tells the program.
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Link {
-    /// Negative once it is closed.
-    pub(crate) fd: i32,
+    /// This is `None` once the socket has been closed or taken.
+    pump: Option<Pump>,
     pub(super) is_unix: bool,
     /// The server's processes are known.
     pub(super) is_watched: bool,
     /// The server is one that the user has named, and no child of the test.
     pub(crate) is_named: bool,
     /// When the latest request was sent.
-    pub(crate) sent: Mark,
-    unsent: Vec<u8>,
-    /// The test's half of the connection ends once all is sent.
-    shuts: bool,
+    pub(super) sent: Mark,
     /// The program has closed its socket.
     pub(super) is_abandoned: bool,
-    has_ended: bool,
 }
 
 impl Link {
@@ -37,6 +37,7 @@ impl Link {
         let family = i32::from((*to).sa_family);
         let fd = checked(libc::socket(family, libc::SOCK_STREAM | libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC, 0) as isize)?
             as i32;
+        let socket = OwnedFd::from_raw_fd(fd);
         let (is_unix, start) = (family == libc::AF_UNIX, real_time::now());
         if !is_unix {
             libc::setsockopt(fd, libc::IPPROTO_TCP, libc::TCP_NODELAY, std::ptr::from_ref(&1_i32).cast(), 4);
@@ -50,11 +51,10 @@ impl Link {
             }
         }
         if error != 0 {
-            libc::close(fd);
             return Err(error);
         }
-        let (is_named, sent, unsent, shuts, is_abandoned, has_ended) = Default::default();
-        Ok(Self { fd, is_unix, is_watched, is_named, sent, unsent, shuts, is_abandoned, has_ended })
+        let (is_named, sent, is_abandoned) = Default::default();
+        Ok(Self { pump: Some(Pump::new(socket)), is_unix, is_watched, is_named, sent, is_abandoned })
     }
 
     /// Sends `bytes` to the same server on a connection of their own. A server that takes no more connections is left alone.
@@ -63,78 +63,53 @@ impl Link {
         unsafe {
             let (mut peer, mut size) =
                 (mem::zeroed::<libc::sockaddr_storage>(), size_of::<libc::sockaddr_storage>() as u32);
-            if libc::getpeername(self.fd, (&raw mut peer).cast(), &raw mut size) == 0
+            if libc::getpeername(self.fd(), (&raw mut peer).cast(), &raw mut size) == 0
                 && let Ok(mut link) = Self::connect((&raw const peer).cast(), size, false)
             {
                 link.write(bytes, true);
-                libc::close(link.fd);
             }
         }
     }
 
-    /// Moves the real socket to a new link. This link is closed afterwards.
-    pub(super) fn take(&mut self) -> Self {
-        Self { fd: mem::replace(&mut self.fd, -1), unsent: mem::take(&mut self.unsent), ..*self }
+    /// The real descriptor, or -1 once the link is closed.
+    pub(super) fn fd(&self) -> i32 {
+        self.pump.as_ref().map_or(-1, Pump::fd)
     }
 
+    /// Takes the real socket away. This link is closed afterwards.
+    pub(super) fn take(&mut self) -> Option<Pump> {
+        self.pump.take()
+    }
+
+    /// Whether the server can still answer.
     pub(super) fn is_open(&self) -> bool {
-        self.fd >= 0 && !self.has_ended
+        self.pump.as_ref().is_some_and(|pump| !pump.has_ended())
     }
 
-    /// What to wait for on this connection.
+    /// The events to wait for, if the link is open.
     pub(super) fn interest(&self) -> Option<pollfd> {
-        let events = libc::POLLIN | if self.unsent.is_empty() { 0 } else { libc::POLLOUT };
-        self.is_open().then_some(pollfd { fd: self.fd, events, revents: 0 })
+        self.pump.as_ref()?.interest()
     }
 
+    /// Sends `bytes`, and then ends the test's direction if `shuts` is set. A closed link discards both.
     pub(super) fn write(&mut self, bytes: &[u8], shuts: bool) {
-        self.unsent.extend(bytes);
-        self.shuts = shuts;
-        self.flush();
+        if let Some(pump) = &mut self.pump {
+            pump.write(bytes, shuts);
+        }
     }
 
-    /// Sends what the socket takes. Returns whether that was anything.
+    /// Sends more of the bytes that were written. Returns whether fewer of them are waiting now.
     pub(super) fn flush(&mut self) -> bool {
-        let before = self.unsent.len();
-        // SAFETY: the calls get this link's descriptor, and its buffer.
-        unsafe {
-            if self.fd >= 0 && before > 0 {
-                match checked(libc::send(self.fd, self.unsent.as_ptr().cast(), before, libc::MSG_NOSIGNAL)) {
-                    Ok(length) => drop(self.unsent.drain(..length)),
-                    Err(libc::EAGAIN | libc::EINTR) => {}
-                    // The next read tells the program.
-                    Err(_) => self.unsent.clear(),
-                }
-            }
-            if self.fd >= 0 && self.unsent.is_empty() && mem::take(&mut self.shuts) {
-                libc::shutdown(self.fd, libc::SHUT_WR);
-            }
-        }
-        self.unsent.len() < before
+        self.pump.as_mut().is_some_and(Pump::flush)
     }
 
-    /// Closes the real socket, once the program has closed its own and all is sent.
-    pub(super) fn close_if_abandoned(&mut self) {
-        if self.is_abandoned && self.fd >= 0 && self.unsent.is_empty() {
-            // SAFETY: the descriptor is this link's.
-            unsafe { libc::close(mem::replace(&mut self.fd, -1)) };
-        }
-    }
-
-    /// The next bytes from the server. Its end comes once, as no bytes.
+    /// The next bytes from the server. The server's end is returned once, as no bytes.
     pub(super) fn read(&mut self) -> Option<Vec<u8>> {
-        if !self.is_open() {
-            return None;
-        }
-        let mut bytes = Vec::<u8>::with_capacity(READ_BYTES);
-        // SAFETY: the call fills as much of the buffer as it returns.
-        unsafe {
-            match checked(libc::recv(self.fd, bytes.as_mut_ptr().cast(), READ_BYTES, 0)) {
-                Err(libc::EAGAIN | libc::EINTR) => return None,
-                result => bytes.set_len(result.unwrap_or(0)),
-            }
-        }
-        self.has_ended = bytes.is_empty();
-        Some(bytes)
+        self.pump.as_mut()?.read()
+    }
+
+    /// Closes the real socket, once the program has closed its own and all bytes are sent.
+    pub(super) fn close_if_abandoned(&mut self) {
+        self.pump.take_if(|pump| self.is_abandoned && pump.is_flushed());
     }
 }

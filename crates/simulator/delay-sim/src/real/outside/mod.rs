@@ -16,6 +16,7 @@ pub(crate) mod children;
 mod inbound;
 mod leftovers;
 mod links;
+mod pump;
 
 use super::{descriptor::simulated_events_of, driver, placeholders, quiet_epolls::QuietEpolls};
 use crate::{
@@ -37,6 +38,7 @@ use activity::ServerActivity;
 use children::is_wait_over;
 use inbound::Inbound;
 use links::Link;
+use pump::Pump;
 use std::{collections::BTreeSet, mem, time::Duration};
 
 /// The silence after which a server has settled, without an answer and with one. A watched server may still pass the request on
@@ -76,7 +78,7 @@ pub(crate) struct Outside {
     /// In the order of the connections of [`Servers`].
     pub(crate) links: Vec<Link>,
     /// The sessions that have databases to drop (`leftovers.rs`), each with its index among the links.
-    kept_sessions: Vec<(usize, Link)>,
+    kept_sessions: Vec<(usize, Pump)>,
     inbound: Inbound,
     pub(crate) quiet_epolls: QuietEpolls,
     activity: ServerActivity,
