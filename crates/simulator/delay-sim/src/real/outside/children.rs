@@ -1,8 +1,12 @@
-//! Stops and continues the child processes of the test.
+//! Stops and continues the child processes of the test, and accounts for the time that they take.
 
-use super::Outside;
-use crate::{devices::Devices, scheduler::Scheduler};
-use std::mem;
+use super::{
+    Outside,
+    pace::{account_for, pass_real_time},
+    servers::BUSY_MAX,
+};
+use crate::{devices::Devices, machine::real_time, scheduler::Scheduler, wire::Fact};
+use std::{mem, time::Duration};
 
 /// A stopped child goes on after this many steps, in case the test waits for it in a busy loop.
 const STOPPED_STEPS_MAX: u32 = 100_000;
@@ -28,6 +32,35 @@ pub(crate) fn stop(child: i32) -> bool {
 }
 
 impl Outside {
+    pub(crate) fn has_new_child(&mut self, scheduler: &mut Scheduler) {
+        if self.has_skipped_time {
+            scheduler.facts.learn(Fact::SkipsTimeBeforeChild, "");
+        }
+        (self.has_started_child, self.activity.has_children, self.silence) = (true, true, Duration::ZERO);
+    }
+
+    /// The test has seen a child end, so the time of that child has passed.
+    pub(crate) fn account_for_children(&mut self, scheduler: &mut Scheduler) {
+        let lag = self.child_start.take().map_or(Duration::ZERO, |start| start.lag(scheduler.clock.now()));
+        if mem::take(&mut self.has_awaited_child) {
+            pass_real_time(scheduler, lag);
+        } else {
+            account_for(scheduler, lag);
+        }
+    }
+
+    /// Waits until the test's child processes have ended or wait for something.
+    pub(super) fn settle_children(&mut self) {
+        if !self.activity.has_children {
+            return;
+        }
+        let start = real_time::now();
+        while self.is_busy() && !self.is_restless {
+            self.is_restless = real_time::since(start) > BUSY_MAX;
+            real_time::nap(&mut [], real_time::backoff(real_time::since(start)));
+        }
+    }
+
     /// Lets the children go on that the schedule has stopped. Returns whether there were any.
     pub(crate) fn continue_children(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) -> bool {
         let stopped = mem::take(&mut self.stopped_children);
