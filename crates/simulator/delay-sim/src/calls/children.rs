@@ -99,7 +99,7 @@ impl Sim {
             let time = CHILD_TIME.min(self.scheduler.time_to_next_timer());
             self.scheduler.clock.pass(time);
         }
-        self.outside.child_start = Some(Mark::new(self.scheduler.clock.now()));
+        self.outside.children.latest_start = Some(Mark::new(self.scheduler.clock.now()));
         let (test, result) = (libc::getpid(), processors::on_all(|| guard::slow_child::start(is_delayed, call)));
         if libc::getpid() != test {
             self.leave_for_good();
@@ -113,7 +113,7 @@ impl Sim {
                 self.scheduler.facts.learn(Fact::MissesChild, "");
             }
             let step = self.scheduler.steps;
-            self.outside.stopped_children.push((*id, step));
+            self.outside.children.stopped.push((*id, step));
         }
         counter::trap();
         self.devices.servers.add_outside_work(self.scheduler, WORK_PER_CHILD);
@@ -124,7 +124,7 @@ impl Sim {
 
     /// Blocks until `waitid` with these arguments would return at once.
     fn await_child(&mut self, kind: libc::idtype_t, id: libc::id_t, options: i32) {
-        if !self.outside.has_started_child {
+        if !self.outside.children.has_started {
             return;
         }
         let only_looks = options & libc::WNOHANG != 0;
@@ -144,7 +144,7 @@ impl Sim {
             }
             self.block(Wait::Child(kind, id, options), None);
         }
-        self.outside.account_for_children(self.scheduler);
+        self.outside.children.account_for_end(self.scheduler);
     }
 }
 

@@ -32,8 +32,9 @@ impl Sim {
     /// Notes whether `bytes` begin requests that no race can hold. They may go to the real server of a `connection`.
     pub(super) fn note_obstacle(&mut self, connection: Option<usize>, bytes: &[u8]) {
         if self.devices.race.awaits_request(self.scheduler) {
-            let server =
-                |it: usize| if self.outside.links[it].is_named { Obstacle::NamedServer } else { Obstacle::Child };
+            let server = |it: usize| {
+                if self.outside.servers.links[it].is_named { Obstacle::NamedServer } else { Obstacle::Child }
+            };
             obstacles::note_bytes(self.scheduler, bytes, connection.map(server));
         }
     }

@@ -59,7 +59,7 @@ impl Sim {
         }
         let now = self.scheduler.clock.now();
         // Until the test has a connection, its sleeps take no real time.
-        let pace = if self.outside.links.is_empty() { Pace::Virtual } else { self.scheduler.limits.pace };
+        let pace = if self.outside.servers.links.is_empty() { Pace::Virtual } else { self.scheduler.limits.pace };
         self.epochs.follow_real_date(clock, now, pace);
         let time = self.epochs.shown(NodeClock::of(self.scheduler), clock, now);
         to_timespec(if is_date(clock) { self.devices.race.shown_date(time) } else { time })

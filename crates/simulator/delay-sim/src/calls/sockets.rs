@@ -142,7 +142,8 @@ impl Descriptor<'_> {
     /// `to` is null, or points to a whole socket address of `size` bytes.
     unsafe fn connect_to_real(&mut self, to: *const sockaddr, size: u32) -> i32 {
         let fd = self.fd;
-        if let Some(name) = address::read_unix(to, size).filter(|name| !self.sim.outside.is_own_socket(name)) {
+        if let Some(name) = address::read_unix(to, size).filter(|name| !self.sim.outside.admission.is_own_socket(name))
+        {
             return answer(
                 self.sim
                     .outside
@@ -240,7 +241,7 @@ wrap! {
         sim.before_socket_use();
         let Some(socket) = Descriptor { sim, fd }.addressed(to) else {
             let result = bind::real(fd, to, size);
-            if result == 0 { sim.outside.binds_unix(sim.scheduler, fd); }
+            if result == 0 { sim.outside.admission.binds_unix(sim.scheduler, fd); }
             return result;
         };
         nodes::uses_socket(sim);

@@ -210,7 +210,7 @@ fn add_test(sim: &mut Sim) -> io::Result<()> {
         is_reaped,
         resources,
     });
-    sim.programs.all[TEST].resources.has_foreign_child = sim.outside.has_started_child;
+    sim.programs.all[TEST].resources.has_foreign_child = sim.outside.children.has_started;
     record_locks::take_over(sim);
     Ok(())
 }

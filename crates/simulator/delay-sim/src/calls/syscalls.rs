@@ -171,7 +171,7 @@ wrap! {
             true if !sim.scheduler.follows(Rule::SimulatedSignalHandlers) => libc::raise(signal),
             true => sim.as_program(|| libc::raise(signal)),
             false => {
-                if sim.outside.has_started_child { sim.before_child_use(); }
+                if sim.outside.children.has_started { sim.before_child_use(); }
                 libc::kill(process, signal)
             }
         };

@@ -87,7 +87,7 @@ impl Transfer<'_> {
         let socket = self.sim.devices.kernel.socket(fd);
         let relevance = match socket.and_then(|socket| self.sim.devices.servers.connection_of(socket)) {
             _ if site.is_direct() => Some(Relevance::Baseline),
-            Some(connection) if self.sim.outside.links[connection].is_named => None,
+            Some(connection) if self.sim.outside.servers.links[connection].is_named => None,
             _ => Some(Relevance::Dependency),
         };
         let alternative = self.sim.scheduler.choose_with_relevance(site, &outcomes, relevance);
@@ -222,7 +222,7 @@ impl Transfer<'_> {
             }
             Some(socket) => answer(self.send_datagram(socket, &asked)),
             None if address::read_unix(message.msg_name.cast(), message.msg_namelen)
-                .is_some_and(|name| !self.sim.outside.is_own_socket(&name)) =>
+                .is_some_and(|name| !self.sim.outside.admission.is_own_socket(&name)) =>
             {
                 fail(libc::ECONNREFUSED)
             }

@@ -163,7 +163,7 @@ fn take_step(request: Request<'_>) -> Option<u128> {
         let read = (usage == Use::Read).then(|| peek() as u64);
         let line = sim.overlapping_line(call.site);
         sim.scheduler.touch_word(Touch { address, usage, read }, line);
-        if !sim.outside.links.is_empty()
+        if !sim.outside.servers.links.is_empty()
             && call.site.caller != 0
             && usage != Use::Count
             && let Some(stack) = frames::stack_hash()

@@ -213,7 +213,7 @@ impl Sim {
 
     /// Answers the request, because the program exits or dies.
     pub(crate) fn answer(&mut self) {
-        if self.outside.has_started_child && descendants::exist() {
+        if self.outside.children.has_started && descendants::exist() {
             self.scheduler.facts.learn(Fact::HasLastingChild, "");
         }
         self.outside.send_last_requests(self.scheduler, self.devices);

@@ -77,7 +77,7 @@ impl Sim {
         if self.devices.servers.is_service_overdue(self.scheduler) {
             self.outside.serve_beside_busy_tasks(self.scheduler, self.devices);
         }
-        if self.outside.has_overdue_child(self.scheduler) {
+        if self.outside.children.has_overdue(self.scheduler) {
             self.outside.continue_children(self.scheduler, self.devices);
         }
         if self.scheduler.idles() {

@@ -4,7 +4,7 @@
 //! `max_connections`. So the simulator closes its half of each connection, cancels the queries that it can, and waits until the
 //! server has closed the other half. With TLS or another protocol, it can only wait.
 
-use super::Outside;
+use super::{activity::Activity, servers::RealServers};
 use crate::{devices::Devices, machine::real_time, real::driver, scheduler::Scheduler, wire::End};
 use std::time::Duration;
 
@@ -14,14 +14,19 @@ const GRACE: Duration = Duration::from_millis(20);
 /// Even an execution that has used up its time waits this long.
 const WAIT_MIN: Duration = Duration::from_millis(150);
 
-impl Outside {
+impl RealServers {
     /// Whether a named server may still be working on a request of this `connection`.
     pub(super) fn is_running_request(&self, devices: &Devices, connection: usize) -> bool {
         let (link, connection) = (&self.links[connection], &devices.servers.connections[connection]);
         link.is_named && link.is_open() && connection.has_unanswered_request
     }
 
-    pub(super) fn end_abandoned_requests(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+    pub(super) fn end_abandoned_requests(
+        &mut self,
+        scheduler: &mut Scheduler,
+        devices: &mut Devices,
+        activity: &mut Activity,
+    ) {
         let busy: Vec<usize> = (0..self.links.len()).filter(|index| self.is_running_request(devices, *index)).collect();
         devices.servers.shut_connections();
         // One query may wait for a lock that another connection holds.
@@ -29,7 +34,7 @@ impl Outside {
         let start = real_time::now();
         let (deadline, mut last_cancel) = (self.deadline.max(start + WAIT_MIN), start);
         while real_time::now() < deadline {
-            self.exchange(scheduler, devices);
+            self.exchange(scheduler, devices, activity);
             let mut open = busy.iter().filter(|index| self.links[**index].is_open()).peekable();
             if open.peek().is_none() {
                 return;
@@ -49,10 +54,17 @@ impl Outside {
     }
 
     /// Ends the execution and this process.
-    pub(crate) fn end(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, end: End, text: &str) -> ! {
+    pub(super) fn end(
+        &mut self,
+        scheduler: &mut Scheduler,
+        devices: &mut Devices,
+        activity: &mut Activity,
+        end: End,
+        text: &str,
+    ) -> ! {
         scheduler.facts.end = end;
         driver::tell_end(end, text);
-        self.clean_up(scheduler, devices);
+        self.clean_up(scheduler, devices, activity);
         driver::reply(scheduler, devices);
         // SAFETY: it has no preconditions.
         unsafe { libc::_exit(0) }

@@ -4,11 +4,18 @@
 //! for a processor. So once all their threads sleep at the same moment, they have done all that they can, also on a loaded machine.
 
 use crate::{machine::real_time, procfs, real::guard};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// Processes that stay busy for longer without sending anything have other work, and are no longer waited for.
+pub(super) const BUSY_MAX: Duration = Duration::from_secs(1);
 
 /// The processes that are watched: those of the open servers, the test's children, and all their descendants.
 #[derive(Default)]
-pub(crate) struct ServerActivity {
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
+pub(super) struct Activity {
     /// Each with whether it descends from the test.
     members: BTreeMap<u32, bool>,
     /// Every process that the last scan has seen.
@@ -18,9 +25,15 @@ pub(crate) struct ServerActivity {
     is_shared: bool,
     /// At the last look, a descendant of the test had not ended.
     pub(super) has_children: bool,
+    /// The test has started a child, or has connected to a server whose processes are known. Until then no member works for it.
+    pub(super) is_in_use: bool,
+    /// The members do not come to rest.
+    pub(super) is_restless: bool,
+    /// The real time for which all tasks have waited since anything last came from outside.
+    pub(super) silence: Duration,
 }
 
-impl ServerActivity {
+impl Activity {
     pub(super) fn of_servers(processes: impl Iterator<Item = u32>, is_shared: bool) -> Self {
         Self { members: processes.map(|process| (process, false)).collect(), is_shared, ..Self::default() }
     }
@@ -29,6 +42,28 @@ impl ServerActivity {
     pub(super) fn add_session(&mut self, process: u32) {
         if procfs::status(process, process).is_some_and(|it| self.members.get(&it.parent) == Some(&false)) {
             self.members.insert(process, false);
+        }
+    }
+
+    /// The test has started a child.
+    pub(super) fn add_child(&mut self) {
+        (self.is_in_use, self.has_children, self.silence) = (true, true, Duration::ZERO);
+    }
+
+    /// Whether a watched process has work to do.
+    pub(super) fn is_busy(&mut self) -> bool {
+        self.is_in_use && !self.is_at_rest()
+    }
+
+    /// Waits until the test's child processes have ended or wait for something.
+    pub(super) fn settle_children(&mut self) {
+        if !self.has_children {
+            return;
+        }
+        let start = real_time::now();
+        while self.is_busy() && !self.is_restless {
+            self.is_restless = real_time::since(start) > BUSY_MAX;
+            real_time::nap(&mut [], real_time::backoff(real_time::since(start)));
         }
     }
 
@@ -70,7 +105,7 @@ impl ServerActivity {
     }
 
     /// Whether all members sleep. They are looked at one after another, so none may have run in the meantime.
-    pub(super) fn is_at_rest(&mut self) -> bool {
+    fn is_at_rest(&mut self) -> bool {
         let (before, judged_calls) = (self.processor_times(), guard::children::progress());
         self.scan();
         let (mut has_children, is_busy) = (false, |status: procfs::Status| matches!(status.state, 'R' | 'D'));

@@ -13,7 +13,7 @@ use crate::{
     wire::{End, Fact, MILLISECOND},
 };
 use libc::sockaddr;
-use std::{env, fs, mem, net::Ipv4Addr, os::unix::fs::MetadataExt as _};
+use std::{collections::BTreeSet, env, fs, mem, net::Ipv4Addr, os::unix::fs::MetadataExt as _};
 
 /// A test that is refused this often, over this much virtual time, waits for a server that will not come.
 const REFUSALS_MAX: u32 = 1_000;
@@ -27,7 +27,16 @@ fn identity(name: &str) -> Option<String> {
     fs::metadata(name).ok().map(|file| format!("{}:{}", file.dev(), file.ino()))
 }
 
-impl Outside {
+/// The test's own Unix sockets, which need no permission, and the connections that were refused.
+#[derive(Default)]
+pub(crate) struct Admission {
+    /// The Unix sockets that the test has bound, by device and inode or by their abstract names.
+    own_sockets: BTreeSet<String>,
+    /// How many connections were refused, and the virtual time of the first.
+    refusals: (u32, u64),
+}
+
+impl Admission {
     /// Notes that the test has bound the real socket `fd`, so that a refusal there is part of the test. The kernel may have chosen the name.
     pub(crate) fn binds_unix(&mut self, scheduler: &mut Scheduler, fd: i32) {
         scheduler.facts.learn(Fact::SharesFiles, "");
@@ -54,15 +63,22 @@ impl Outside {
         )
     }
 
+    /// Counts a refusal at the virtual time `now`. Returns whether the test seems to wait for a server that will not come.
+    fn count_refusal(&mut self, now: u64) -> bool {
+        let (count, first) = self.refusals;
+        self.refusals = (count + 1, if count == 0 { now } else { first });
+        count >= REFUSALS_MAX && now - first > REFUSED_FOR_MAX
+    }
+}
+
+impl Outside {
     /// Notes that the test has got no connection to a host or an `address` that may be outside it.
     pub(crate) fn refuses(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, address: &str) {
         if scheduler.facts.learn_item(Fact::Refused, address) {
             // The execution may wait for that server until it is killed.
             driver::tell(Fact::Refused, scheduler.facts.text(Fact::Refused));
         }
-        let (now, (count, first)) = (scheduler.clock.now(), self.refusals);
-        self.refusals = (count + 1, if count == 0 { now } else { first });
-        if count >= REFUSALS_MAX && now - first > REFUSED_FOR_MAX {
+        if self.admission.count_refusal(scheduler.clock.now()) {
             self.end(scheduler, devices, End::Cut, "");
         }
     }
@@ -79,8 +95,8 @@ impl Outside {
         to: *const sockaddr,
         size: u32,
     ) -> Option<Result<Link, i32>> {
-        if self.has_started_child {
-            self.settle_children();
+        if self.children.has_started {
+            self.activity.settle_children();
             let listeners = procfs::listeners(address);
             let mut children = self.activity.children();
             if !listeners.is_empty() && children.any(|child| listeners.iter().any(|it| it.is_held_by(child))) {
@@ -123,8 +139,8 @@ impl Outside {
         link: Link,
     ) -> Result<(), i32> {
         let connection = devices.servers.add_connection(scheduler, &mut devices.kernel, socket, to)?;
-        self.links.push(link);
-        self.settle(scheduler, devices, connection, None);
+        self.servers.add_link(&mut self.activity, link);
+        self.servers.settle(scheduler, devices, &mut self.activity, connection, None);
         self.deliver(scheduler, &mut devices.kernel);
         Ok(())
     }
@@ -184,7 +200,7 @@ impl Outside {
 
     /// The real descriptor behind a simulated `socket` that stands for a Unix socket.
     pub(crate) fn unix_link(&self, devices: &Devices, socket: usize) -> Option<i32> {
-        let link = &self.links[devices.servers.connection_of(socket)?];
+        let link = &self.servers.links[devices.servers.connection_of(socket)?];
         link.is_unix.then_some(link.fd())
     }
 }

@@ -1,11 +1,7 @@
 //! Stops and continues the child processes of the test, and accounts for the time that they take.
 
-use super::{
-    Outside,
-    pace::{account_for, pass_real_time},
-    servers::BUSY_MAX,
-};
-use crate::{devices::Devices, machine::real_time, scheduler::Scheduler, wire::Fact};
+use super::pace::{account_for, pass_real_time};
+use crate::{machine::real_time::Mark, scheduler::Scheduler, wire::Fact};
 use std::{mem, time::Duration};
 
 /// A stopped child goes on after this many steps, in case the test waits for it in a busy loop.
@@ -31,52 +27,52 @@ pub(crate) fn stop(child: i32) -> bool {
     }
 }
 
-impl Outside {
-    pub(crate) fn has_new_child(&mut self, scheduler: &mut Scheduler) {
+/// The real side of the test's child processes.
+#[derive(Default)]
+pub(crate) struct RealChildren {
+    /// The test has started a child.
+    pub(crate) has_started: bool,
+    /// The children that the schedule delays, each with the step of its start.
+    pub(crate) stopped: Vec<(i32, u32)>,
+    /// When the latest child was started. This is cleared when the test sees a child end.
+    pub(crate) latest_start: Option<Mark>,
+    /// All tasks have had to wait for a child since then.
+    pub(super) was_awaited: bool,
+    /// The clock has jumped without a real wait, after the first child or connection.
+    pub(super) has_skipped_time: bool,
+}
+
+impl RealChildren {
+    /// The test has started a child.
+    pub(super) fn add(&mut self, scheduler: &mut Scheduler) {
         if self.has_skipped_time {
             scheduler.facts.learn(Fact::SkipsTimeBeforeChild, "");
         }
-        (self.has_started_child, self.activity.has_children, self.silence) = (true, true, Duration::ZERO);
+        self.has_started = true;
     }
 
     /// The test has seen a child end, so the time of that child has passed.
-    pub(crate) fn account_for_children(&mut self, scheduler: &mut Scheduler) {
-        let lag = self.child_start.take().map_or(Duration::ZERO, |start| start.lag(scheduler.clock.now()));
-        if mem::take(&mut self.has_awaited_child) {
+    pub(crate) fn account_for_end(&mut self, scheduler: &mut Scheduler) {
+        let lag = self.latest_start.take().map_or(Duration::ZERO, |start| start.lag(scheduler.clock.now()));
+        if mem::take(&mut self.was_awaited) {
             pass_real_time(scheduler, lag);
         } else {
             account_for(scheduler, lag);
         }
     }
 
-    /// Waits until the test's child processes have ended or wait for something.
-    pub(super) fn settle_children(&mut self) {
-        if !self.activity.has_children {
-            return;
-        }
-        let start = real_time::now();
-        while self.is_busy() && !self.is_restless {
-            self.is_restless = real_time::since(start) > BUSY_MAX;
-            real_time::nap(&mut [], real_time::backoff(real_time::since(start)));
-        }
-    }
-
-    /// Lets the children go on that the schedule has stopped. Returns whether there were any.
-    pub(crate) fn continue_children(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) -> bool {
-        let stopped = mem::take(&mut self.stopped_children);
+    /// Lets the stopped children go on. Returns whether there were any.
+    pub(super) fn continue_stopped(&mut self) -> bool {
+        let stopped = mem::take(&mut self.stopped);
         for (child, _) in &stopped {
             // SAFETY: it has no preconditions.
             unsafe { libc::kill(*child, libc::SIGCONT) };
-        }
-        devices.children.end_lateness_of_children();
-        if !stopped.is_empty() {
-            self.deliver(scheduler, &mut devices.kernel);
         }
         !stopped.is_empty()
     }
 
     /// Whether a stopped child has waited for so many steps that it has to go on.
-    pub(crate) fn has_overdue_child(&self, scheduler: &Scheduler) -> bool {
-        self.stopped_children.first().is_some_and(|(_, since)| scheduler.steps - since > STOPPED_STEPS_MAX)
+    pub(crate) fn has_overdue(&self, scheduler: &Scheduler) -> bool {
+        self.stopped.first().is_some_and(|(_, since)| scheduler.steps - since > STOPPED_STEPS_MAX)
     }
 }

@@ -3,7 +3,7 @@
 //! The simulator knows no password. So when the program closes the session that has created such a database, the simulator keeps
 //! that session, and uses it at the end of the execution.
 
-use super::{Outside, pump::Pump};
+use super::{activity::Activity, pump::Pump, servers::RealServers};
 use crate::{
     devices::{Devices, servers::Delivery},
     machine::real_time,
@@ -34,13 +34,13 @@ fn execute(session: &mut Pump, sql: &str) -> bool {
     answer.windows(DROPPED.len()).any(|it| it == DROPPED)
 }
 
-impl Outside {
+impl RealServers {
     /// Takes the session of a `connection` away from the program if it has a database to drop. Returns whether it has.
     fn keep_session(&mut self, devices: &Devices, connection: usize) -> bool {
         let is_idle = devices.servers.connections[connection].reader.postgres().is_some_and(|it| it.unanswered == 0);
         let is_kept = is_idle
             && self.links[connection].is_open()
-            && !devices.servers.created.left_by(connection, &self.access.disposable).is_empty();
+            && !devices.servers.created.left_by(connection, &self.disposable).is_empty();
         if is_kept && let Some(mut session) = self.links[connection].take() {
             // These release the locks of the session, as its end would.
             execute(&mut session, "ROLLBACK");
@@ -64,13 +64,13 @@ impl Outside {
     }
 
     /// Ends what the execution has left on its servers: first its requests, and then its databases.
-    pub(crate) fn clean_up(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+    pub(super) fn clean_up(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, activity: &mut Activity) {
         for connection in 0..self.links.len() {
             self.keep_session(devices, connection);
         }
-        self.end_abandoned_requests(scheduler, devices);
+        self.end_abandoned_requests(scheduler, devices, activity);
         for (connection, mut session) in std::mem::take(&mut self.kept_sessions) {
-            for left in devices.servers.created.left_by(connection, &self.access.disposable) {
+            for left in devices.servers.created.left_by(connection, &self.disposable) {
                 if execute(&mut session, &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", left.name)) {
                     let dropped = Database { exists: false, ..left.database };
                     scheduler.facts.text_mut(Fact::Databases).extend([dropped.to_string(), "\t".to_owned()]);

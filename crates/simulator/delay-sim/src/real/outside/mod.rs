@@ -20,74 +20,34 @@ use crate::{
     access::Access,
     devices::{Devices, kernel::KernelDevice},
     kernel::{ERR, HUP, Object, descriptors::FdKind},
-    machine::{
-        errno::{errno, set_errno},
-        real_time::{self, Mark},
-    },
+    machine::errno::{errno, set_errno},
     scheduler::{Scheduler, Wait},
-    wire::Limits,
+    wire::{End, Limits},
 };
-use activity::ServerActivity;
-use children::is_wait_over;
+use activity::Activity;
+use admission::Admission;
+use children::{RealChildren, is_wait_over};
 use inbound::Inbound;
-use links::Link;
-use pump::Pump;
-use std::{collections::BTreeSet, mem, time::Duration};
-
-/// An execution that waits for a server ends this long before it would be killed, so that it can end its requests.
-const TIME_TO_END: Duration = milliseconds(300);
-
-const fn milliseconds(count: u64) -> Duration {
-    Duration::from_millis(count)
-}
+use servers::RealServers;
+use std::{mem, time::Duration};
 
 /// The real side of the test's servers and child processes.
-#[derive(Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct Outside {
     pub(crate) access: Access,
-    /// In the order of the connections of [`Servers`].
-    pub(crate) links: Vec<Link>,
-    /// The sessions that have databases to drop (`leftovers.rs`), each with its index among the links.
-    kept_sessions: Vec<(usize, Pump)>,
-    inbound: Inbound,
+    pub(crate) admission: Admission,
+    pub(crate) servers: RealServers,
+    pub(crate) children: RealChildren,
     pub(crate) quiet_epolls: QuietEpolls,
-    activity: ServerActivity,
-    pub(crate) has_started_child: bool,
-    /// The children that the schedule delays, each with the step of its start.
-    pub(crate) stopped_children: Vec<(i32, u32)>,
-    /// The watched processes do not come to rest.
-    is_restless: bool,
-    /// An answer has come after all watched processes had gone to sleep.
-    has_hidden_work: bool,
-    /// The real time for which all tasks have waited since anything last came from outside.
-    silence: Duration,
-    /// The real time that the server has had for the latest request, if that is unanswered and the clock has stood still.
-    unanswered_for: Duration,
-    /// When the latest child was started, until a child has ended.
-    pub(crate) child_start: Option<Mark>,
-    /// All tasks have had to wait for a child since then.
-    has_awaited_child: bool,
-    /// The clock has jumped without a real wait, after the first child or connection.
-    has_skipped_time: bool,
-    /// When the execution has had its real time.
-    pub(crate) deadline: Duration,
-    /// The Unix sockets that the test has bound, by device and inode or by their abstract names.
-    own_sockets: BTreeSet<String>,
-    /// How many connections were refused, and the virtual time of the first.
-    refusals: (u32, u64),
+    inbound: Inbound,
+    activity: Activity,
 }
 
 impl Outside {
     pub(crate) fn new(access: Access, limits: Limits) -> Self {
-        let activity = ServerActivity::of_servers(access.open.values().flatten().copied(), access.is_shared);
-        let deadline = real_time::now() + milliseconds(limits.milliseconds.into()).saturating_sub(TIME_TO_END);
-        Self { access, activity, deadline, ..Self::default() }
-    }
-
-    /// Whether a watched process has work to do.
-    fn is_busy(&mut self) -> bool {
-        (self.has_started_child || self.links.iter().any(|link| link.is_watched)) && !self.activity.is_at_rest()
+        let activity = Activity::of_servers(access.open.values().flatten().copied(), access.is_shared);
+        let servers = RealServers::new(&access, limits);
+        let (admission, children, quiet_epolls, inbound) = Default::default();
+        Self { access, admission, servers, children, quiet_epolls, inbound, activity }
     }
 
     /// Has a server work on the next request, and lets the program see the answers. Returns whether anything has happened.
@@ -95,8 +55,8 @@ impl Outside {
         let (errno, delivery) = (errno(), devices.servers.next_delivery(scheduler, &mut devices.kernel, &devices.race));
         let is_served = delivery.is_some();
         if let Some(delivery) = delivery {
-            self.forward(scheduler, devices, &delivery);
-            self.settle(scheduler, devices, delivery.connection, Some(&delivery));
+            self.servers.forward(scheduler, devices, &mut self.activity, &delivery);
+            self.servers.settle(scheduler, devices, &mut self.activity, delivery.connection, Some(&delivery));
             devices.servers.after_delivery(scheduler, &mut devices.race, delivery);
         }
         let has_news = devices.servers.pass_on_answers(scheduler, &mut devices.kernel);
@@ -110,10 +70,27 @@ impl Outside {
     /// The program has been busy for long, perhaps in a loop that waits for an answer.
     pub(crate) fn serve_beside_busy_tasks(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
         let errno = errno();
-        self.exchange(scheduler, devices);
+        self.servers.exchange(scheduler, devices, &mut self.activity);
         self.serve(scheduler, devices);
         scheduler.resume_cause();
         set_errno(errno);
+    }
+
+    /// Sends what the program has written just before it exits.
+    pub(crate) fn send_last_requests(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+        for delivery in devices.servers.last_deliveries(scheduler, &mut devices.kernel, &devices.race) {
+            self.servers.forward(scheduler, devices, &mut self.activity, &delivery);
+        }
+    }
+
+    /// Ends what the execution has left on its servers.
+    pub(crate) fn clean_up(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+        self.servers.clean_up(scheduler, devices, &mut self.activity);
+    }
+
+    /// Ends the execution and this process.
+    pub(crate) fn end(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, end: End, text: &str) -> ! {
+        self.servers.end(scheduler, devices, &mut self.activity, end, text)
     }
 
     /// Wakes those whose descriptors are ready, or whose children have ended. Returns whether there were any.
@@ -124,7 +101,7 @@ impl Outside {
 
     /// The same when all processes wait, or after a call on a file. Either can change a real descriptor that is in use.
     pub(crate) fn deliver_rechecking(&mut self, scheduler: &mut Scheduler, kernel: &mut KernelDevice) -> bool {
-        if self.has_started_child {
+        if self.children.has_started {
             self.quiet_epolls.note_real_use();
         }
         self.quiet_epolls.clear_if_in_use();
@@ -152,10 +129,10 @@ impl Outside {
             _ = placeholders::make_all_real(&mut present, |kind| matches!(kind, FdKind::Simulated(Object::Epoll(_))));
         }
         drop(present);
-        self.settle_children();
+        self.activity.settle_children();
         while self.inbound.relay(scheduler, kernel, self.activity.has_children) {
-            self.silence = Duration::ZERO;
-            self.settle_children();
+            self.activity.silence = Duration::ZERO;
+            self.activity.settle_children();
         }
         let awaited = scheduler.waits().flat_map(|wait| if let Wait::Io(fds) = wait { &fds[..] } else { &[] });
         let is_quiet = self.quiet_epolls.are_quiet(scheduler, kernel, awaited);
@@ -183,5 +160,21 @@ impl Outside {
         if self.activity.has_children {
             self.open_ports(scheduler, devices);
         }
+    }
+
+    /// The test has started a child.
+    pub(crate) fn has_new_child(&mut self, scheduler: &mut Scheduler) {
+        self.children.add(scheduler);
+        self.activity.add_child();
+    }
+
+    /// Lets the children go on that the schedule has stopped. Returns whether there were any.
+    pub(crate) fn continue_children(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) -> bool {
+        let had_stopped = self.children.continue_stopped();
+        devices.children.end_lateness_of_children();
+        if had_stopped {
+            self.deliver(scheduler, &mut devices.kernel);
+        }
+        had_stopped
     }
 }

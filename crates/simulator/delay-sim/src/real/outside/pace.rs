@@ -1,6 +1,5 @@
 //! Decides how much of the real time that a server or child has taken passes on the test's clock.
 
-use super::milliseconds;
 use crate::{
     scheduler::Scheduler,
     wire::{Fact, MILLISECOND, Pace},
@@ -8,7 +7,7 @@ use crate::{
 use std::time::Duration;
 
 /// Work that takes less than this never passes on the test's clock. A fast machine could have done it in no time to speak of.
-pub(super) const SLOW_WORK: Duration = milliseconds(10);
+pub(super) const SLOW_WORK: Duration = Duration::from_millis(10);
 
 /// Lets real `time` pass on the test's clock, but not beyond its next timer. Whole milliseconds keep the phase of tokio's ticks.
 pub(super) fn pass_real_time(scheduler: &mut Scheduler, time: Duration) {

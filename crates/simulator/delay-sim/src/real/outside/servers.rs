@@ -6,12 +6,13 @@
 //! after a later request, or when all tasks wait.
 
 use super::{
-    Outside,
+    activity::{Activity, BUSY_MAX},
     links::Link,
-    milliseconds,
     pace::{SLOW_WORK, account_for},
+    pump::Pump,
 };
 use crate::{
+    access::Access,
     devices::{
         Devices,
         servers::{Delivery, Servers},
@@ -19,47 +20,84 @@ use crate::{
     machine::real_time::{self, Mark},
     real::driver,
     scheduler::Scheduler,
-    wire::{End, Fact, Pace},
+    wire::{End, Fact, Limits, Pace},
 };
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// The silence after which a server has settled, without an answer and with one. A watched server may still pass the request on
 /// to a process that is not watched, as a proxy does.
-const SILENCE_IF_WATCHED: [Duration; 2] = [milliseconds(20), Duration::ZERO];
-const SILENCE_IF_UNWATCHED: [Duration; 2] = [milliseconds(100), milliseconds(2)];
+const SILENCE_IF_WATCHED: [Duration; 2] = [Duration::from_millis(20), Duration::ZERO];
+const SILENCE_IF_UNWATCHED: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(2)];
 
 /// A server that is not watched gets this long for what it does not answer itself, such as the request that waited for a lock.
-pub(super) const SILENCE_FOR_SIDE_EFFECTS: Duration = milliseconds(15);
+pub(super) const SILENCE_FOR_SIDE_EFFECTS: Duration = Duration::from_millis(15);
 
 /// An answer usually comes within this time, and then a look at the server's processes may not be needed.
-const QUICK_ANSWER: Duration = milliseconds(1);
+const QUICK_ANSWER: Duration = Duration::from_millis(1);
 
-/// Processes that stay busy for longer without a word have other work, and are no longer waited for.
-pub(super) const BUSY_MAX: Duration = milliseconds(1_000);
-const BUSY_MAX_WITHOUT_ANSWER: Duration = milliseconds(10_000);
+/// The same as [`BUSY_MAX`], while the latest request has no answer.
+const BUSY_MAX_WITHOUT_ANSWER: Duration = Duration::from_secs(10);
 
-impl Outside {
+/// An execution that waits for a server ends this long before it would be killed, so that it can end its requests.
+const TIME_TO_END: Duration = Duration::from_millis(300);
+
+/// The real side of the test's connections to servers.
+#[derive(Default)]
+pub(crate) struct RealServers {
+    /// The links are in the order of the connections of [`Servers`].
+    pub(crate) links: Vec<Link>,
+    /// The sessions that have databases to drop (`leftovers.rs`), each with its index among the links.
+    pub(super) kept_sessions: Vec<(usize, Pump)>,
+    /// The origins of the databases that may be dropped.
+    pub(super) disposable: BTreeSet<u64>,
+    /// The servers work for other tests too.
+    is_shared: bool,
+    /// An answer has come after all watched processes had gone to sleep.
+    has_hidden_work: bool,
+    /// The real time that the server has had for the latest request, if that is unanswered and the clock has stood still.
+    pub(super) unanswered_for: Duration,
+    /// The moment at which the execution has used up its real time.
+    pub(super) deadline: Duration,
+}
+
+impl RealServers {
+    pub(super) fn new(access: &Access, limits: Limits) -> Self {
+        let deadline = real_time::now() + Duration::from_millis(limits.milliseconds.into()).saturating_sub(TIME_TO_END);
+        Self { disposable: access.disposable.clone(), is_shared: access.is_shared, deadline, ..Self::default() }
+    }
+
+    pub(super) fn add_link(&mut self, activity: &mut Activity, link: Link) {
+        activity.is_in_use |= link.is_watched;
+        self.links.push(link);
+    }
+
+    /// Sleeps for at most `time`, or until a link can move bytes.
     pub(super) fn nap(&self, time: Duration) {
         real_time::nap(&mut self.links.iter().filter_map(Link::interest).collect::<Vec<_>>(), time);
     }
 
     /// Whether the processes that work for a `connection` are known. A shared server may have others for each client.
-    pub(super) fn is_watched(&self, devices: &Devices, connection: usize) -> bool {
+    pub(super) fn is_watched(&self, devices: &Devices, activity: &Activity, connection: usize) -> bool {
         let reader = &devices.servers.connections[connection].reader;
-        let is_known = !self.access.is_shared
+        let is_known = !self.is_shared
             || !self.links[connection].is_named
             || reader.is_redis()
             || reader.postgres().is_some_and(|session| session.process().is_some());
-        self.links[connection].is_watched && is_known && !self.is_restless && !self.has_hidden_work
+        self.links[connection].is_watched && is_known && !activity.is_restless && !self.has_hidden_work
     }
 
     /// Moves the bytes that the real sockets can take or give. Returns whether there were any.
-    pub(super) fn exchange(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) -> bool {
+    pub(super) fn exchange(
+        &mut self,
+        scheduler: &mut Scheduler,
+        devices: &mut Devices,
+        activity: &mut Activity,
+    ) -> bool {
         let mut has_moved = false;
         for index in 0..self.links.len() {
             has_moved |= self.links[index].flush();
             while let Some(bytes) = self.links[index].read() {
-                self.receive_from_server(scheduler, devices, index, &bytes);
+                receive_from_server(scheduler, devices, activity, index, &bytes);
                 has_moved |= !self.links[index].is_abandoned;
             }
             // A query that the program has given up has to be ended first (`abandoned.rs`).
@@ -68,34 +106,15 @@ impl Outside {
             }
         }
         if has_moved {
-            self.silence = Duration::ZERO;
+            activity.silence = Duration::ZERO;
         }
         has_moved
     }
 
-    fn receive_from_server(
-        &mut self,
-        scheduler: &mut Scheduler,
-        devices: &mut Devices,
-        connection: usize,
-        bytes: &[u8],
-    ) {
-        let process = |servers: &Servers| servers.connections[connection].reader.postgres()?.process();
-        let before = process(&devices.servers);
-        devices.servers.receive_answer(scheduler, connection, bytes);
-        if let Some(process) = process(&devices.servers).filter(|_| before.is_none()) {
-            self.activity.add_session(process);
-        }
-        if devices.servers.note_databases(scheduler, connection) {
-            // The execution may be killed before it answers.
-            driver::tell(Fact::Databases, scheduler.facts.text(Fact::Databases));
-        }
-    }
-
     /// Ends an execution that is about to be killed for its time. Under a debugger there is no limit.
-    pub(super) fn check_deadline(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
+    pub(super) fn check_deadline(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, activity: &mut Activity) {
         if !self.links.is_empty() && driver::has_driver() && real_time::now() > self.deadline {
-            self.end(scheduler, devices, End::TimedOut, "");
+            self.end(scheduler, devices, activity, End::TimedOut, "");
         }
     }
 
@@ -111,6 +130,7 @@ impl Outside {
         &mut self,
         scheduler: &mut Scheduler,
         devices: &mut Devices,
+        activity: &mut Activity,
         connection: usize,
         delivery: Option<&Delivery>,
     ) {
@@ -121,18 +141,18 @@ impl Outside {
         let (mut last_byte, mut last_work, mut has_rested) = (start, start, false);
         if wants_answer {
             self.nap(QUICK_ANSWER);
-            self.exchange(scheduler, devices);
+            self.exchange(scheduler, devices, activity);
             last_byte = real_time::now();
         }
         while !delivery.is_some_and(|it| devices.servers.is_done_with(it))
             && real_time::since(start) < time_max.max(SLOW_WORK)
         {
-            self.check_deadline(scheduler, devices);
+            self.check_deadline(scheduler, devices, activity);
             // The processes are looked at first, so that all they have sent before their rest is read.
-            let is_busy = !self.is_restless && self.is_busy();
-            if self.exchange(scheduler, devices) {
+            let is_busy = !activity.is_restless && activity.is_busy();
+            if self.exchange(scheduler, devices, activity) {
                 (last_byte, last_work) = (real_time::now(), real_time::now());
-                self.has_hidden_work |= has_rested && self.is_watched(devices, connection);
+                self.has_hidden_work |= has_rested && self.is_watched(devices, activity, connection);
                 // A server that has waited for room in its socket goes on now.
                 if real_time::since(start) < BUSY_MAX_WITHOUT_ANSWER {
                     continue;
@@ -141,7 +161,7 @@ impl Outside {
             let connections = &devices.servers.connections;
             let is_done = !wants_answer || !connections[connection].is_awaited;
             let has_side_effects = connections.iter().enumerate().any(|(at, it)| at != connection && it.is_awaited);
-            let silence = match self.is_watched(devices, connection) {
+            let silence = match self.is_watched(devices, activity, connection) {
                 true => SILENCE_IF_WATCHED[usize::from(is_done)],
                 false if is_done && has_side_effects => SILENCE_FOR_SIDE_EFFECTS,
                 false => SILENCE_IF_UNWATCHED[usize::from(is_done)],
@@ -149,7 +169,7 @@ impl Outside {
             if is_busy {
                 last_work = real_time::now();
                 let limit = if is_done { BUSY_MAX } else { BUSY_MAX_WITHOUT_ANSWER };
-                self.is_restless |= real_time::since(last_byte) > limit;
+                activity.is_restless |= real_time::since(last_byte) > limit;
                 self.nap(real_time::backoff(real_time::since(start)));
             } else if let Some(left) = silence.checked_sub(real_time::since(last_work)).filter(|it| !it.is_zero()) {
                 has_rested = true;
@@ -167,10 +187,12 @@ impl Outside {
         }
     }
 
+    /// Sends a `delivery` to its server.
     pub(super) fn forward(
         &mut self,
         scheduler: &mut Scheduler,
         devices: &mut Devices,
+        activity: &mut Activity,
         delivery @ Delivery { connection, bytes, shuts, closes, .. }: &Delivery,
     ) {
         self.keep_closing_session(scheduler, devices, delivery);
@@ -180,13 +202,26 @@ impl Outside {
         link.sent = sent;
         link.write(bytes, *shuts);
         link.is_abandoned = *closes;
-        self.silence = Duration::ZERO;
+        activity.silence = Duration::ZERO;
     }
+}
 
-    /// Sends what the program has written just before it exits.
-    pub(crate) fn send_last_requests(&mut self, scheduler: &mut Scheduler, devices: &mut Devices) {
-        for delivery in devices.servers.last_deliveries(scheduler, &mut devices.kernel, &devices.race) {
-            self.forward(scheduler, devices, &delivery);
-        }
+/// Hands the `bytes` of a `connection` to the simulation, and learns the session's process and databases from them.
+fn receive_from_server(
+    scheduler: &mut Scheduler,
+    devices: &mut Devices,
+    activity: &mut Activity,
+    connection: usize,
+    bytes: &[u8],
+) {
+    let process = |servers: &Servers| servers.connections[connection].reader.postgres()?.process();
+    let before = process(&devices.servers);
+    devices.servers.receive_answer(scheduler, connection, bytes);
+    if let Some(process) = process(&devices.servers).filter(|_| before.is_none()) {
+        activity.add_session(process);
+    }
+    if devices.servers.note_databases(scheduler, connection) {
+        // The execution may be killed before it answers.
+        driver::tell(Fact::Databases, scheduler.facts.text(Fact::Databases));
     }
 }
