@@ -26,10 +26,10 @@ use std::{
 /// How long a child may take to stop when asked.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// How often events are read and signals looked at. The end of a child is seen at once, through its output.
+/// How often the events are read and the signals are checked. The end of a child is seen at once, through its output.
 pub(super) const POLL: Duration = Duration::from_millis(50);
 
-/// How long the output may stay open after its process has ended: something it started may hold it.
+/// How long the output may stay open after its process has ended. A descendant of that process may still hold it.
 const LEAK: Duration = Duration::from_millis(200);
 
 /// How much of the events is read at a time.
@@ -111,7 +111,7 @@ fn end(status: ExitStatus) -> End {
     if status.success() { End::Success } else { End::Failure(status.to_string()) }
 }
 
-/// Starts the test's process, its output captured.
+/// Starts the test's process, and captures its output.
 fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchdog>)> {
     let (reader, writer) = io::pipe()?;
     let mut command = test.binary.command();
@@ -127,12 +127,12 @@ fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchd
     detach(&mut command);
     let watchdog = Watchdog::over(&mut command, &files.scratch, GRACE);
     let child = command.spawn()?;
-    // The command holds our ends for writing; with them open, the end of the output would never be seen.
+    // The command holds our copies of the pipe's writing end. While they are open, the output never ends.
     drop(command);
     Ok((child, Output::capture(reader), watchdog))
 }
 
-/// Keeps the terminal's signals from the child: a stop is asked for through the request file, and with a report.
+/// Keeps the terminal's signals from the child. We ask it to stop by removing its request file, so that it can still report.
 pub(crate) fn detach(command: &mut std::process::Command) {
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(command, 0);
@@ -140,20 +140,20 @@ pub(crate) fn detach(command: &mut std::process::Command) {
     std::os::windows::process::CommandExt::creation_flags(command, 0x0000_0200 /* CREATE_NEW_PROCESS_GROUP */);
 }
 
-/// How far a child has been stopped.
+/// The time since which a child has been asked to stop, if it has.
 #[derive(Debug, Default)]
 struct Stop {
     since: Option<Instant>,
 }
 
 impl Stop {
-    /// Does what is wished: asks, then insists.
+    /// Follows a `wish` to stop: first asks the child to end, and kills it if it takes too long or the wish is to kill.
     fn enact(&mut self, wish: Wish, child: &mut Child, files: &Files) -> io::Result<()> {
         if wish == Wish::GoOn {
             return Ok(());
         }
         let since = *self.since.get_or_insert_with(|| {
-            // Already gone is as good.
+            // A file that is already gone has the same effect.
             let _ = fs::remove_file(&files.request);
             Instant::now()
         });
@@ -161,7 +161,7 @@ impl Stop {
     }
 }
 
-/// The file a child appends its events to.
+/// The file to which a child appends its events.
 #[derive(Debug)]
 struct EventFile {
     file: File,
@@ -170,7 +170,7 @@ struct EventFile {
 }
 
 impl EventFile {
-    /// Takes all whole lines into `story`; returns the latest progress if anything was new.
+    /// Adds all complete lines to the `story`. Returns the latest progress, if there was any.
     fn read(&mut self, story: &mut Story) -> io::Result<Option<Progress>> {
         let mut buffer = vec![0; CHUNK_BYTES];
         let mut latest = None;

@@ -28,22 +28,22 @@ use std::{
     time::Duration,
 };
 
-/// What to run and how.
+/// The tests of a run, and how to run them.
 #[derive(Debug)]
 pub(crate) struct Plan<'a> {
-    /// In this order.
+    /// The tests start in this order.
     pub(crate) tests: &'a [Test],
-    /// Of each test.
+    /// What each test is asked to do.
     pub(crate) request: Request,
-    /// Of each test.
+    /// The settings that replace each test's own.
     pub(crate) overrides: Overrides,
-    /// How many tests at a time, at least 1.
+    /// How many tests run at the same time. This is at least 1.
     pub(crate) threads: usize,
     /// How many cores the run may use. Tests can borrow those that have no test of their own.
     pub(crate) cores: usize,
     /// Whether a failure ends the run.
     pub(crate) on_failure: OnFailure,
-    /// Heard while tests run.
+    /// The user's requests to stop, which are followed while tests run.
     pub(crate) interrupt: &'a Interrupt,
     /// Set if the tests are of a provisional build. A test that runs out of time without a finding is then postponed.
     pub(crate) provisional: Option<&'a Provisional>,
@@ -76,22 +76,22 @@ impl Plan<'_> {
 pub(crate) enum OnFailure {
     /// No further test is started.
     Stop,
-    /// Nothing.
+    /// The other tests run as usual.
     GoOn,
 }
 
-/// What happens in a run; tests are named by their place in the plan.
+/// What happens in a run. Tests are named by their place in the plan.
 #[derive(Debug)]
 pub(crate) enum RunEvent {
     /// A test starts.
     Started(usize),
-    /// A test got on.
+    /// A test has made progress.
     Progress(usize, Position),
     /// A test has found a failure, and is minimising it.
     Failing(usize, Failing),
     /// A test has had a first look, and goes on later.
     Postponed(usize),
-    /// A test ended.
+    /// A test has ended.
     Ended(usize, Box<TestRun>),
     /// The optimised build of the delay tests starts in the background.
     Optimising,
@@ -99,7 +99,7 @@ pub(crate) enum RunEvent {
     Rebuilding,
     /// That build has ended, after this time.
     Rebuilt(Duration),
-    /// Nothing, for a while.
+    /// Nothing has happened for a while.
     Quiet,
 }
 

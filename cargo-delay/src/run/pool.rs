@@ -20,7 +20,7 @@ use std::{
     thread,
 };
 
-/// Runs the plan and tells `tell`, on this thread. Ends with the first error, and after that starts nothing.
+/// Runs the plan, and calls `tell` on this thread for each event. The first error ends the run, and no test starts after it.
 pub(crate) fn run(plan: &Plan<'_>, tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
     run_in(scratch_directory()?.path(), plan, tell)
 }
@@ -102,7 +102,7 @@ fn listen(
     }
 }
 
-/// What the workers look at.
+/// The state that tells the workers when to stop.
 #[derive(Debug)]
 struct Control<'a> {
     interrupt: &'a Interrupt,
@@ -118,7 +118,7 @@ impl Control<'_> {
     }
 }
 
-/// One worker: takes the next test until there is none or the run is halted.
+/// Runs one test after another, until none is left or the run is halted.
 fn work(
     plan: &Plan<'_>,
     control: &Control<'_>,
