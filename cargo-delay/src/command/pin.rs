@@ -31,6 +31,8 @@ use std::{
     path::{self, Path, PathBuf},
 };
 
+const MIGRATED: &str = "same steps, in the form of this release";
+
 /// What the current program makes of a trace.
 enum Followed {
     To(Box<Trace>),
@@ -181,8 +183,12 @@ impl Pinner<'_> {
         let expects_failure = test.record.config.contains("expect=fail");
         let is_fixed = |now: &Trace| then.verdict == Verdict::Fail && now.verdict == Verdict::Pass && !expects_failure;
         let is_failing = |now: &Trace| now.verdict == Verdict::Fail && !expects_failure;
-        let is_same = |now: &Trace| pin::snapshot(now, source) == pin::snapshot(&then, source);
-        let change = |now: &Trace| change(&then, now, expects_failure);
+        // An earlier release has told the same execution in other words. That is no change of the program, but `--update` writes it.
+        let is_migration = |now: &Trace| header.is_old && has_same_steps(&then, now);
+        let is_same = |now: &Trace| {
+            pin::snapshot(now, source) == pin::snapshot(&then, source) || is_migration(now) && !self.arguments.update
+        };
+        let change = |now: &Trace| if is_migration(now) { MIGRATED } else { change(&then, now, expects_failure) };
         match self.follow(test, path)? {
             Followed::To(now) if is_fixed(&now) => return Ok(Some(Review::Current)),
             Followed::To(now) if is_failing(&now) && (is_same(&now) || !self.arguments.update) => {
@@ -248,6 +254,10 @@ fn name_of(Test { record, .. }: &Test) -> TestName {
 fn delete(path: &Path, why: &str) -> Result<(), Error> {
     fs::remove_file(path).map_err(|error| Error::File { path: path.to_owned(), error })?;
     say("Deleted", GOOD, &format!("{}: {why}", shown(path)))
+}
+
+fn has_same_steps(then: &Trace, now: &Trace) -> bool {
+    (then.steps, &then.schedule, then.violation.first()) == (now.steps, &now.schedule, now.violation.first())
 }
 
 /// Describes how a pin has changed. A pin stays a failing trace after its bug is fixed, so a new failure may mean that the bug is back.

@@ -123,7 +123,7 @@ pub(super) fn build_for(
 /// `arguments`, changed to build the package of a trace.
 pub(super) fn for_trace(arguments: &CargoArgs, header: &TraceHeader) -> CargoArgs {
     let mut arguments = in_package(arguments, &header.package);
-    (arguments.unchanged, arguments.tokio, arguments.all_tests) = (header.is_unchanged, false, false);
+    (arguments.unchanged, arguments.all_tests) = (header.is_unchanged, false);
     arguments.checks_memory = header.checks_memory;
     arguments
 }
@@ -139,7 +139,7 @@ fn in_package(arguments: &CargoArgs, package: &str) -> CargoArgs {
 
 /// The one test that the header names.
 pub(super) fn the_test<'a>(tests: &'a [Test], header: &TraceHeader) -> Result<&'a Test, Error> {
-    let TraceHeader { package, krate, test: name, source, is_unchanged: _, checks_memory: _ } = header;
+    let TraceHeader { package, krate, test: name, source, .. } = header;
     let named = |test: &&Test| {
         let TestRecord { package: of, krate: its_crate, path, .. } = &test.record;
         (of, its_crate, path) == (package, krate, name)
@@ -209,6 +209,7 @@ mod tests {
             source: source.map(str::to_owned),
             is_unchanged: false,
             checks_memory: false,
+            is_old: false,
         }
     }
 

@@ -8,7 +8,7 @@ use delay_formats::trace::{
     pin::{self, PinError},
     source,
 };
-use delay_sim::wire::Settings;
+use delay_sim::wire::{REVISION, Settings};
 use std::path::Path;
 
 /// Which test a trace belongs to.
@@ -26,6 +26,8 @@ pub(crate) struct TraceHeader {
     pub(crate) is_unchanged: bool,
     /// Whether its test has to be built as for `--check-memory`.
     pub(crate) checks_memory: bool,
+    /// The simulator of an earlier release has saved the trace.
+    pub(crate) is_old: bool,
 }
 
 impl TraceHeader {
@@ -39,6 +41,7 @@ impl TraceHeader {
             source: source::of(path),
             is_unchanged: explorer.starts_with(Settings::PREFIX),
             checks_memory: explorer.parse().is_ok_and(|settings: Settings| settings.checks_memory()),
+            is_old: explorer.parse().is_ok_and(|settings: Settings| settings.revision < REVISION),
         })
     }
 

@@ -41,7 +41,7 @@ impl Session {
     pub(super) fn attach(&mut self, trace: &Path, arguments: &AttachArgs) -> Result<ExitCode, Halt> {
         let (then, staged) = self.load_and_run(trace)?;
         let (schedule, execution) = staged.run;
-        let story = self.titled_story(&execution, then.violation.first())?;
+        let story = self.titled_story(&execution, then.trace.violation.first())?;
         let notes = story.notes();
         let stop = arguments.stop().map(|wanted| find(&notes, 0, wanted).ok_or(wanted));
         let stop = stop.transpose().unwrap_or_else(|wanted| {

@@ -1,22 +1,23 @@
 //! Has the driver stage the incident of a trace, and says what is missing if the driver cannot.
 
 use super::{
-    saved_incident::{deviation_of, incident_of, is_mostly_gone, letters},
+    migration::Saved,
+    saved_incident::{deviation_of, is_mostly_gone, letters, lost_outcome},
     session::Session,
     story::{Story, timeline::fault_name},
 };
 use delay_driver::{
     execution::Execution,
     need::Halt,
-    pins::{Incident, Missing, Staged},
+    pins::{Missing, Staged},
 };
-use delay_formats::{protocol::PinState, trace::Trace};
+use delay_formats::{protocol::PinState, trace::Verdict};
 use delay_sim::wire::{Deviation, MAIN, Pace, Switch, TEST_HOST};
 use std::io;
 
 impl Session {
-    /// Replays the `incident` of a `trace`, and searches around it if the trace has a failure that the replay does not show.
-    pub(super) fn stage(&mut self, incident: &Incident, trace: &Trace) -> Result<Staged, Halt> {
+    /// Replays the incident of a trace, and searches around it if the trace has a failure that the replay does not show.
+    pub(super) fn stage(&mut self, Saved { trace, incident, .. }: &Saved) -> Result<Staged, Halt> {
         let before = self.driver.budget;
         let has_real_sleeps = incident.schedule.settings.has(Switch::RealSleeps);
         if has_real_sleeps {
@@ -41,16 +42,21 @@ impl Session {
         staged
     }
 
-    /// The state of a dormant or stale pin, if an event of its `trace` could not be staged.
-    pub(super) fn absence(&self, trace: &Trace, staged: &Staged) -> io::Result<Option<PinState>> {
-        let (execution, Some(missing)) = (&staged.run.1, staged.missing) else { return Ok(None) };
+    /// The state of a dormant or stale pin, if an event of its trace could not be staged. An old pin is never stale.
+    pub(super) fn absence(&self, saved: &Saved, staged: &Staged) -> io::Result<Option<PinState>> {
+        let (Saved { trace, incident, is_old }, execution) = (saved, &staged.run.1);
+        let Some(missing) = staged.missing else {
+            let is_in_doubt = *is_old && trace.verdict == Verdict::Fail && execution.passes();
+            let missing = if is_in_doubt { lost_outcome(trace, &self.story(execution)?.notes()) } else { None };
+            return Ok(missing.map(|missing| PinState::Dormant { missing }));
+        };
         let (event, has_remains) = match missing {
-            Missing::Race => match &incident_of(trace)?.calls[..] {
+            Missing::Race => match &incident.calls[..] {
                 [] => ("the race".to_owned(), false),
                 calls => (format!("the race of {}", calls.join(" and ")), false),
             },
             Missing::Fault(index) => {
-                let fault = incident_of(trace)?.schedule.injections()[index].clone();
+                let fault = incident.schedule.injections()[index].clone();
                 let name = if fault.lasts > 0 {
                     format!("{} for {} ms", fault_name(&fault), fault.lasts)
                 } else {
@@ -67,7 +73,8 @@ impl Session {
             }
         };
         // Another failure may have ended the execution before the recorded events.
-        let is_stale = !has_remains && execution.passes() && is_mostly_gone(trace, &self.story(execution)?.notes());
+        let is_stale =
+            !is_old && !has_remains && execution.passes() && is_mostly_gone(trace, &self.story(execution)?.notes());
         Ok(Some(if is_stale { PinState::Stale { missing: event } } else { PinState::Dormant { missing: event } }))
     }
 }

@@ -13,6 +13,7 @@ mod gateway;
 mod incident;
 mod lazy_names;
 mod lookahead;
+mod migration;
 mod needs;
 mod pasted_test;
 mod plain_run;

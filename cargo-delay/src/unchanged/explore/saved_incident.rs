@@ -20,6 +20,11 @@ pub(super) fn deviation_of(saved: &trace::Deviation) -> Deviation {
     Deviation { process: process.replace([',', '\t', '\n'], ""), label, nth: saved.nth, alternative: saved.delays }
 }
 
+/// Whether a deviation is no delay, but an outcome such as a fault or a short read.
+fn is_choice(saved: &trace::Deviation) -> bool {
+    saved.process.split_once(BEFORE_LABEL).is_some_and(|(_, label)| label.starts_with("within "))
+}
+
 /// The names of the racing calls by slot. A long trace leaves events out, and only some titles name the calls.
 fn racing_calls(trace: &Trace, scenario: &Scenario) -> Vec<String> {
     let begun_by = |caller| {
@@ -60,8 +65,6 @@ fn saved_messages(trace: &Trace) -> Vec<Message> {
 pub(super) fn incident_of(trace: &Trace) -> io::Result<Incident> {
     let settings: Settings =
         trace.explorer.parse().map_err(|why| io::Error::other(format!("cannot follow the trace: {why}")))?;
-    let is_choice =
-        |it: &trace::Deviation| it.process.split_once(BEFORE_LABEL).is_some_and(|it| it.1.starts_with("within "));
     Ok(Incident {
         calls: settings.scenario.as_ref().map_or_else(Vec::new, |scenario| racing_calls(trace, scenario)),
         messages: saved_messages(trace),
@@ -73,6 +76,15 @@ pub(super) fn incident_of(trace: &Trace) -> io::Result<Incident> {
 /// Keeps only the letters of an event's text, so that the text still matches after an edit has changed a task's number or a list's length.
 pub(super) fn letters(text: &str) -> String {
     text.replace(|it: char| !it.is_alphabetic(), "")
+}
+
+/// The first outcome that a deviation of a `trace` has chosen, and that is not among the `events` of an execution. A deviation holds
+/// only the number of its outcome, and another revision of the simulator may give that number to another one.
+pub(super) fn lost_outcome(trace: &Trace, events: &[Event]) -> Option<String> {
+    let now: BTreeSet<_> = events.iter().map(|it| letters(&it.action.saved())).collect();
+    let is_chosen = |line: &&trace::Line| trace.schedule.iter().any(|it| is_choice(it) && it.step + 1 == line.step);
+    let lost = trace.events.iter().filter(is_chosen).find(|line| !now.contains(&letters(&line.text)))?;
+    Some(format!("{} {}", lost.process, lost.text))
 }
 
 /// Whether most kinds of event in a `trace` are not among the `events` of an execution. The delays and the panic do not count, nor do remarks in brackets.

@@ -1,6 +1,7 @@
 //! Schedules of unchanged tests as traces: saving, replaying and pins. The line `explorer:` holds the settings.
 
 use super::{
+    migration::Saved,
     saved_incident::{BEFORE_LABEL, incident_of, letters},
     server::print_output,
     session::{Ended, Session},
@@ -17,7 +18,7 @@ use delay_formats::{
     protocol::{self, Event, PinState, ReplayOutcome, Replayed, Verdict},
     trace::{self, Line, Trace, pin, text},
 };
-use delay_sim::wire::{REVISION, Schedule, Taken};
+use delay_sim::wire::{Schedule, Taken};
 use std::{
     env, io,
     path::{Path, PathBuf},
@@ -25,6 +26,9 @@ use std::{
 };
 
 const DIVERGED: &str = "the program no longer has the steps that were delayed";
+const MOVED: &str = "the steps of the trace have moved, so this is a nearby schedule with the same failure";
+const IS_OLD: &str =
+    "an earlier release has saved this trace, so the simulator may have changed instead of the program";
 
 fn saved(Taken { step, deviation, text, .. }: &Taken) -> trace::Deviation {
     let process = format!("{}{BEFORE_LABEL}{text}", deviation.process);
@@ -77,10 +81,9 @@ impl Session {
         Ok(path)
     }
 
-    pub(super) fn load_and_run(&mut self, path: &Path) -> Result<(Trace, Staged), Halt> {
-        let trace = pin::load(path).map_err(io::Error::other)?;
-        let incident = incident_of(&trace)?;
-        let schedule = &incident.schedule;
+    pub(super) fn load_and_run(&mut self, path: &Path) -> Result<(Saved, Staged), Halt> {
+        let saved = self.migrated(pin::load(path).map_err(io::Error::other)?)?;
+        let (trace, schedule) = (&saved.trace, &saved.incident.schedule);
         self.driver.budget.max_steps = trace.max_steps;
         // That it was saved shows that other schedules end far sooner.
         self.driver.passing = (trace.steps >= u64::from(trace.max_steps)).then(Default::default);
@@ -88,16 +91,19 @@ impl Session {
             // Only the usual length tells a guard that is too short from one that shows a hang.
             self.driver.run_to_end(&Schedule::new(schedule.settings.clone(), schedule.seed, Vec::new()))?;
         }
-        let staged = self.stage(&incident, &trace)?;
+        let staged = self.stage(&saved)?;
         if let Outcome::Unknown(why) = &staged.run.1.outcome {
             return Err(io::Error::other(format!("the schedule has no verdict: {why}")).into());
         }
-        Ok((trace, staged))
+        Ok((saved, staged))
     }
 
     pub(super) fn replay(&mut self, path: &Path) -> Result<Ended, Halt> {
         let (then, Staged { run: (schedule, execution), .. }) = self.load_and_run(path)?;
         let replayed = self.compare(&then, &schedule, &execution)?;
+        if replayed.outcome == ReplayOutcome::AsRecorded && schedule != then.incident.schedule {
+            self.emitter.send(Event::Warning { text: MOVED.to_owned() });
+        }
         self.emitter.send(Event::Replayed(replayed));
         print_output(&execution, self.job, ..)?;
         Ok(Ended::new(if execution.passes() { Verdict::Passed } else { Verdict::Failed }, ""))
@@ -106,7 +112,7 @@ impl Session {
     /// Reports the `execution` of a `schedule`, and says how it compares with the trace `then`.
     pub(super) fn compare(
         &mut self,
-        then: &Trace,
+        Saved { trace: then, is_old, .. }: &Saved,
         schedule: &Schedule,
         execution: &Rc<Execution>,
     ) -> Result<Replayed, Halt> {
@@ -119,7 +125,9 @@ impl Session {
         let story = &self.titled_story(execution, then.violation.first())?;
         let (now, passing) = (self.trace(schedule, story), self.contrast(story, schedule, neighbour.as_ref())?);
         let (outcome, mut seen) = if story.has_title(then.violation.first(), str::to_owned) {
-            let trace = if (now.steps, &now.schedule) == (then.steps, &then.schedule) { then } else { &now };
+            // Notes take the place of a trace's events in its diagram, and the events of an old trace may have no counterpart.
+            let is_same = !is_old && (now.steps, &now.schedule) == (then.steps, &then.schedule);
+            let trace = if is_same { then } else { &now };
             // `cargo delay show` works without notes, so an error does not matter.
             let _ = story.diagram_notes(trace, passing.as_ref()).save(&self.job.traces, trace);
             (ReplayOutcome::AsRecorded, story.title())
@@ -133,9 +141,9 @@ impl Session {
         } else {
             (ReplayOutcome::VerdictDiffers, story.title())
         };
-        let note = then.violation.iter().find(|line| line.starts_with(NEEDS_VARIABLES));
-        if let Some(note) = note.filter(|_| outcome != ReplayOutcome::AsRecorded) {
-            seen = format!("{seen}\n{note}");
+        let variables = then.violation.iter().find(|line| line.starts_with(NEEDS_VARIABLES)).map(String::as_str);
+        if outcome != ReplayOutcome::AsRecorded {
+            seen.extend(variables.into_iter().chain(is_old.then_some(IS_OLD)).flat_map(|note| ["\n", note]));
         }
         let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
         let compared = story.compared(&contrast, &self.driver.expected_panics());
@@ -147,31 +155,18 @@ impl Session {
     pub(super) fn follow(&mut self, path: &Path, to: &Path) -> Result<Ended, Halt> {
         let (then, staged) = self.load_and_run(path)?;
         if let Some(state) = self.absence(&then, &staged)? {
-            self.tell_pin(pin::name(&then), state, path);
+            self.tell_pin(pin::name(&then.trace), state, path);
             return Ok(Ended::new(Verdict::Passed, ""));
         }
         let (schedule, execution) = &staged.run;
         let now = if staged.fails || staged.missing.is_none() && execution.passes() {
-            self.renewed(then, schedule, execution)?
+            self.trace(schedule, &self.titled_story(execution, then.trace.violation.first())?)
         } else {
             // Neither another failure nor a part of the incident may take the place of the pin.
-            Trace { verdict: trace::Verdict::Pass, violation: Vec::new(), ..then }
+            Trace { verdict: trace::Verdict::Pass, violation: Vec::new(), ..then.trace }
         };
         pin::save(to, &text::print(&now)).map_err(io::Error::other)?;
         Ok(Ended::new(Verdict::Passed, ""))
-    }
-
-    /// The trace of an `execution` that has followed the trace `then`.
-    fn renewed(&self, then: Trace, schedule: &Schedule, execution: &Execution) -> io::Result<Trace> {
-        let story = self.titled_story(execution, then.violation.first())?;
-        let mut now = self.trace(schedule, &story);
-        // An earlier release has told the same execution in other words, which is no change of the program.
-        let is_same = (now.steps, &now.schedule) == (then.steps, &then.schedule)
-            && story.has_title(then.violation.first(), str::to_owned);
-        if is_same && schedule.settings.revision < REVISION {
-            (now.violation, now.events) = (then.violation, then.events);
-        }
-        Ok(now)
     }
 
     /// Reports the pins that fail. If the test goes on, returns the schedules near the pins that have failed in other ways.
@@ -183,8 +178,10 @@ impl Session {
         let mut others = Vec::new();
         for pin in pins.pins {
             self.emitter.send(Event::Terms(self.terms.clone()));
-            let staged = self.stage(&incident_of(&pin.trace)?, &pin.trace)?;
-            let state = self.judge_pin(&pin.trace, &staged)?;
+            let saved = self.migrated(pin.trace)?;
+            let staged = self.stage(&saved)?;
+            let state = self.judge_pin(&saved, &staged)?;
+            let pin = pin::Pin { trace: saved.trace, ..pin };
             let has_passed = matches!(state, PinState::Passes | PinState::Fixed | PinState::Dormant { .. });
             self.tell_pin(pin.name.clone(), state, &pin.path);
             self.reported.passed_pins.extend((has_passed && pin.trace.verdict == trace::Verdict::Fail).then_some(pin));
@@ -214,14 +211,17 @@ impl Session {
         Ok(is_pinned)
     }
 
-    fn judge_pin(&self, trace: &Trace, staged: &Staged) -> io::Result<PinState> {
+    fn judge_pin(&self, saved: &Saved, staged: &Staged) -> io::Result<PinState> {
         if let Outcome::Unknown(why) = &staged.run.1.outcome {
             return Ok(PinState::Undecided { why: why.clone() });
         }
-        Ok(match self.absence(trace, staged)? {
+        // The failure of an old pin may be one that the simulator no longer allows, so its absence shows no fix.
+        let shows_fix =
+            saved.trace.verdict == trace::Verdict::Fail && !saved.is_old && staged.other_failures.is_empty();
+        Ok(match self.absence(saved, staged)? {
             Some(state) => state,
             None if staged.fails => PinState::Fails,
-            None if trace.verdict == trace::Verdict::Fail && staged.other_failures.is_empty() => PinState::Fixed,
+            None if shows_fix => PinState::Fixed,
             None => PinState::Passes,
         })
     }

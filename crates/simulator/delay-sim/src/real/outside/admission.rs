@@ -121,6 +121,7 @@ impl Outside {
                 link.is_named = true;
                 Some(Ok(link))
             }
+            Err(libc::ECONNREFUSED) => self.end(scheduler, devices, End::ServerRefuses, &address.to_string()),
             Err(error) => self.end(
                 scheduler,
                 devices,
