@@ -20,15 +20,11 @@ pub(crate) struct Slow {
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct CargoArgs {
     /// Explore both the `#[delay_test]`s and the ordinary tests.
-    #[arg(long, help_heading = None::<&str>, conflicts_with_all = ["unchanged", "tokio"])]
+    #[arg(long, help_heading = None::<&str>, conflicts_with = "unchanged")]
     pub(crate) all_tests: bool,
     /// Explore only the ordinary tests [default if there are no `#[delay_test]`s].
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) unchanged: bool,
-    /// Like `--unchanged --deny risks`, but search for slow-tasks, cancellation and yields only if you also pass them to
-    /// --deny.
-    #[arg(long, help_heading = None::<&str>, hide_short_help = true)]
-    pub(crate) tokio: bool,
     /// Do not watch std's locks and atomics in delay tests, and share the build of `cargo test`.
     #[arg(long, help_heading = None::<&str>)]
     pub(crate) unwatched: bool,
@@ -265,11 +261,6 @@ impl CargoArgs {
         }
     }
 
-    /// Whether the command line asks for the ordinary tests.
-    pub(crate) fn is_unchanged(&self) -> bool {
-        self.unchanged || self.tokio
-    }
-
     /// `--offline`, if the network is not to be used.
     pub(crate) fn offline_words(&self) -> Vec<OsString> {
         let mut words = Words::default();
@@ -301,7 +292,6 @@ impl CargoArgs {
         let Self {
             all_tests: _,
             unchanged: _,
-            tokio: _,
             unwatched: _,
             is_debugged: _,
             checks_memory: _,
@@ -329,7 +319,6 @@ impl CargoArgs {
         let Self {
             all_tests: _,
             unchanged: _,
-            tokio: _,
             unwatched,
             is_debugged: _,
             checks_memory: _,

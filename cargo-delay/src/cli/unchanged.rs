@@ -52,7 +52,7 @@ pub(crate) struct UnchangedArgs {
 }
 
 impl UnchangedArgs {
-    /// Whether the options ask for the checks of memory. Denying one of their risks does, or else the run would pass without looking.
+    /// Whether the options ask for the checks of memory. Denying one of their risks by name does, or else the run would pass without looking.
     pub(crate) fn checks_memory(&self) -> bool {
         self.check_memory || RiskName::has_memory_risk(&self.deny)
     }
@@ -101,21 +101,26 @@ impl RiskName {
     pub(crate) fn risks<'a>(names: impl IntoIterator<Item = &'a Self>) -> BTreeSet<Risk> {
         let risks = |name: &'a Self| match name {
             Self::Kind(risk) => slice::from_ref(risk),
-            Self::Risks => Risk::ORIGINAL,
+            Self::Risks => &Risk::ALL,
             Self::BeyondBound | Self::Workers => &[],
         };
         names.into_iter().flat_map(risks).copied().collect()
     }
 
-    /// Whether one of the `names` is a risk that needs `--check-memory`.
+    /// Whether one of the `names` is that of a risk which needs `--check-memory`. The word `risks` asks for no search.
     pub(crate) fn has_memory_risk(names: &[Self]) -> bool {
-        Self::risks(names).iter().any(|risk| Risk::MEMORY.contains(risk))
+        Risk::MEMORY.iter().any(|risk| names.contains(&Self::Kind(*risk)))
+    }
+
+    /// Whether the name covers the only kind of risk that a delay test has.
+    pub(crate) fn includes_beyond_bound(self) -> bool {
+        matches!(self, Self::BeyondBound | Self::Risks)
     }
 
     fn name_and_help(self) -> (&'static str, &'static str) {
         match self {
             Self::Kind(risk) => (risk.name(), risk.help()),
-            Self::Risks => ("risks", "The kinds above, but not those below"),
+            Self::Risks => ("risks", "All kinds above. Denying them turns on no further search"),
             Self::BeyondBound => (BEYOND_BOUND_RISK, "A delay test fails with more deviations than its `max_delays`"),
             Self::Workers => ("workers", "Only for --without: tasks never wait for a free worker thread"),
         }
@@ -125,9 +130,7 @@ impl RiskName {
 impl ValueEnum for RiskName {
     fn value_variants<'a>() -> &'a [Self] {
         static ALL: LazyLock<Vec<RiskName>> = LazyLock::new(|| {
-            let kinds = Risk::ALL.map(RiskName::Kind);
-            let (original, later) = kinds.split_at(Risk::ORIGINAL.len());
-            [original, &[RiskName::Risks], later, &[RiskName::BeyondBound, RiskName::Workers]].concat()
+            [&Risk::ALL.map(RiskName::Kind)[..], &[RiskName::BeyondBound, RiskName::Risks, RiskName::Workers]].concat()
         });
         &ALL
     }

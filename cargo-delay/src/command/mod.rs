@@ -51,11 +51,11 @@ fn find_selected_tests(
     }
     let ordinary = |packages: &[OsString]| unchanged::find_tests(workspace, packages, arguments, output);
     let mut found =
-        if arguments.is_unchanged() { Found::default() } else { find(Kind::Test, workspace, arguments, output)? };
+        if arguments.unchanged { Found::default() } else { find(Kind::Test, workspace, arguments, output)? };
     let meant = workspace.meant(arguments);
     // With `--lib` and the like, the delay tests may be in a target that was not built.
     let may_have_more = arguments.narrows_targets() && meant.iter().any(|package| can_hold_tests(package));
-    if arguments.is_unchanged() || found.tests.is_empty() && !may_have_more && instrument::is_supported(workspace) {
+    if arguments.unchanged || found.tests.is_empty() && !may_have_more && instrument::is_supported(workspace) {
         return ordinary(&arguments.packages.words());
     }
     found

@@ -72,7 +72,7 @@ pub(crate) fn pin(arguments: &PinArgs, output: &OutputArgs) -> Result<Code, Erro
         let mut cargo = arguments.cargo.clone();
         cargo.checks_memory = TraceHeader::any_pin_checks_memory(workspace);
         let pins = workspace.accepted_pins();
-        if !cargo.is_unchanged() && pins.iter().any(is_unchanged) {
+        if !cargo.unchanged && pins.iter().any(is_unchanged) {
             cargo.unchanged = pins.iter().all(is_unchanged);
             cargo.all_tests = !cargo.unchanged;
         }

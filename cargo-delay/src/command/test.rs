@@ -49,7 +49,7 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
         |name: &str| workspace.config.variable(name)?.into_string().ok().filter(|text| Overrides::is_valid(name, text));
     let settings = &search.overrides().or_variables(variable).map_err(|error| Error::Usage(error.to_string()))?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
-    if cargo.is_unchanged() {
+    if cargo.unchanged {
         UnchangedArgs::refuse_exhaustive_options(arguments)?;
     }
     let is_provisional = starts_provisionally(&workspace, cargo, settings)?;

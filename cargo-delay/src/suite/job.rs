@@ -42,8 +42,8 @@ pub(crate) struct Job {
     pub(crate) line: u32,
     /// The `sometimes!` conditions that are written in the test's function.
     pub(crate) conditions: Conditions,
-    /// As `--tokio` and the package `delay-tokio` do.
-    pub(crate) denies_all: bool,
+    /// The binary has the code of `Node`, so the simulator prepares more threads. That changes only its speed.
+    pub(crate) may_start_nodes: bool,
     pub(crate) policy: Policy,
     /// Those of the settings file, and then those that only `--server` names.
     pub(crate) servers: Vec<NamedServer>,

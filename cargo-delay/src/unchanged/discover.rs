@@ -28,8 +28,7 @@ pub(crate) fn find_tests(
     let built = build::build(workspace, packages, arguments, output)?;
     let mut all = Found { has_ordinary: true, ..Found::default() };
     for binary in &built.binaries {
-        let denies_all = arguments.tokio || workspace.has_delay_tokio(&binary.package);
-        let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, denies_all, &built, output)? else {
+        let Some(found) = tests_of(&Arc::new(binary.clone()), workspace, &built, output)? else {
             if !output.quiet {
                 eprintln!("note: {} has a harness of its own, and is left out", binary.id);
             }
@@ -45,7 +44,6 @@ pub(crate) fn find_tests(
 fn tests_of(
     binary: &Arc<TestBinary>,
     workspace: &Workspace,
-    denies_all: bool,
     built: &Built,
     output: &OutputArgs,
 ) -> Result<Option<Found>, Error> {
@@ -73,6 +71,7 @@ fn tests_of(
     // Looking for records means reading all of the binary, if it has none.
     let has_delay = functions.iter().any(|function| function.name.starts_with("delay_harness::"));
     let delay_tests = if has_delay { discover::records(binary, &bytes)? } else { Vec::new() };
+    let may_start_nodes = functions.iter().any(|function| function.name.contains("delay_tokio::"));
     let ignored = discover::list(binary, &["--ignored"])?;
     let conditions = sometimes::Lines::read(&bytes).map_err(unreadable)?;
     let test = |path: String| {
@@ -94,8 +93,8 @@ fn tests_of(
             file: file.clone(),
             line,
             conditions: conditions.written_in(&format!("{krate}::{path}")),
-            denies_all,
-            policy: UnchangedArgs::default().policy(denies_all, &[]),
+            may_start_nodes,
+            policy: UnchangedArgs::default().policy(&[]),
             servers: Vec::new(),
             server_flags: Vec::new(),
             disposable_paths: Vec::new(),

@@ -10,7 +10,7 @@ use crate::{
         job::{Job, Policy},
     },
 };
-use delay_driver::risk::{Risk, Search};
+use delay_driver::risk::Risk;
 use delay_formats::settings::Algorithm;
 use delay_sim::wire::{Explorer, Fault, Settings, Switch};
 use std::time::Duration;
@@ -55,27 +55,20 @@ impl UnchangedArgs {
     }
 
     /// `entries` are those of the settings file that match the test. The first that has a key counts, and a flag wins over all.
-    pub(super) fn policy(&self, denies_all: bool, entries: &[&Entry]) -> Policy {
+    pub(super) fn policy(&self, entries: &[&Entry]) -> Policy {
         let accepted = RiskName::risks(entries.iter().flat_map(|entry| &entry.accept));
         let mut without = &RiskName::risks(&self.without) | &accepted;
         let mut unwanted = self.without.iter().chain(entries.iter().flat_map(|entry| &entry.accept));
-        let wants_no_risks = unwanted.clone().any(|name| *name == RiskName::Risks);
-        without.extend(Risk::ALL.iter().filter(|risk| wants_no_risks && !Risk::MEMORY.contains(risk)));
         if self.flavor.or(entries.iter().find_map(|entry| entry.flavor)) == Some(Flavor::AsWritten) {
             without.insert(Risk::Flavor);
         }
         let mut denied = RiskName::risks(self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny)));
         let time = self.time.or(entries.iter().find_map(|entry| entry.time));
         without.extend(Risk::LATE.iter().filter(|_| time.is_some()));
-        let has_punctual_children = without.contains(&Risk::SlowTasks);
-        without.extend(
-            Risk::of(Search::Side).filter(|risk| denies_all && !denied.contains(risk) && !Risk::MEMORY.contains(risk)),
-        );
-        denied.extend(Risk::ORIGINAL.iter().filter(|_| denies_all));
         denied.retain(|_| !self.accept_risks);
         let mut switches = Risk::default_switches();
         switches.extend((!unwanted.any(|name| *name == RiskName::Workers)).then_some(Switch::Workers));
-        switches.extend(has_punctual_children.then_some(Switch::NoLateChildren));
+        switches.extend(without.contains(&Risk::SlowTasks).then_some(Switch::NoLateChildren));
         switches.extend((time == Some(Time::Real)).then_some(Switch::RealTime));
         let races_requests = self.race_requests || entries.iter().find_map(|entry| entry.race_requests) == Some(true);
         switches.extend(races_requests.then_some(Switch::RaceRequests));
@@ -104,7 +97,7 @@ impl UnchangedArgs {
 
     /// The level of the only kind of risk that a delay test has. `None` leaves the test's own level.
     fn beyond_bound(&self, entries: &[&Entry]) -> Option<&'static str> {
-        let is_in = |names: &[RiskName]| names.contains(&RiskName::BeyondBound);
+        let is_in = |names: &[RiskName]| names.iter().any(|name| name.includes_beyond_bound());
         if is_in(&self.without) || entries.iter().any(|entry| is_in(&entry.accept)) {
             return Some("off");
         }
@@ -123,7 +116,7 @@ impl UnchangedArgs {
                 test.beyond_bound = self.beyond_bound(&entries);
                 return true;
             };
-            (job.policy, job.shows_details) = (self.policy(job.denies_all, &entries), shows_details);
+            (job.policy, job.shows_details) = (self.policy(&entries), shows_details);
             entries.iter().find_map(|entry| entry.skip) != Some(true)
         });
     }
@@ -143,10 +136,10 @@ impl UnchangedArgs {
             run_budget,
             servers,
         } = self;
-        let has_other_kind = |names: &[RiskName]| names.iter().any(|name| *name != RiskName::BeyondBound);
+        let has_other_kind = |names: &[RiskName]| names.iter().any(|name| !name.includes_beyond_bound());
         let options = [
-            ("except for the kind beyond-bound, --deny", has_other_kind(deny)),
-            ("except for the kind beyond-bound, --without", has_other_kind(without)),
+            ("except for beyond-bound and risks, --deny", has_other_kind(deny)),
+            ("except for beyond-bound and risks, --without", has_other_kind(without)),
             ("--all-findings", *all_findings),
             ("--race-requests", *race_requests),
             ("--check-memory", *check_memory),

@@ -101,6 +101,11 @@ impl Entry {
     }
 
     fn applies_to_delay_tests(&self) -> bool {
+        self.is_for_delay_tests() || self.accept.iter().chain(&self.deny).any(|name| name.includes_beyond_bound())
+    }
+
+    /// Whether the entry names something that only delay tests have.
+    fn is_for_delay_tests(&self) -> bool {
         self.accept.iter().chain(&self.deny).any(|name| *name == RiskName::BeyondBound)
             || self.accept_findings.iter().any(FindingName::is_of_model)
     }
@@ -261,7 +266,7 @@ impl<'a> SettingsFile<'a> {
 
     /// Applies the key `all-tests`, unless a flag selects one kind of test. The file is also read on platforms without the simulator.
     pub(crate) fn select_kinds(&self, cargo: &mut CargoArgs) {
-        cargo.all_tests |= self.all_tests && !cargo.is_unchanged() && instrument::is_supported(self.workspace);
+        cargo.all_tests |= self.all_tests && !cargo.unchanged && instrument::is_supported(self.workspace);
     }
 
     /// Whether any entry asks for the checks of memory.
@@ -345,9 +350,9 @@ impl<'a> SettingsFile<'a> {
     /// A sentence for each entry that none of `tests` matches.
     pub(crate) fn unused(&self, tests: &[Test]) -> Vec<String> {
         let has_delay_tests = tests.iter().any(|test| test.unchanged.is_none());
-        let relevant = self.entries.iter().filter(|entry| has_delay_tests || !entry.applies_to_delay_tests());
+        let relevant = self.entries.iter().filter(|entry| has_delay_tests || !entry.is_for_delay_tests());
         let sentence = |entry: &Entry| {
-            let test = if entry.applies_to_delay_tests() { "test" } else { "unchanged test" };
+            let test = if entry.is_for_delay_tests() { "test" } else { "unchanged test" };
             format!("in {FILE}, the filter `{}` matches no {test} that was built", entry.filter)
         };
         // A delay test reads its disposable paths itself.

@@ -82,7 +82,8 @@ pub(super) fn letters(text: &str) -> String {
 /// only the number of its outcome, and another revision of the simulator may give that number to another one.
 pub(super) fn lost_outcome(trace: &Trace, events: &[Event]) -> Option<String> {
     let now: BTreeSet<_> = events.iter().map(|it| letters(&it.action.saved())).collect();
-    let is_chosen = |line: &&trace::Line| trace.schedule.iter().any(|it| is_choice(it) && it.step + 1 == line.step);
+    let is_chosen =
+        |line: &&trace::Line| trace.schedule.iter().any(|it| is_choice(it) && u64::from(it.step) + 1 == line.step);
     let lost = trace.events.iter().filter(is_chosen).find(|line| !now.contains(&letters(&line.text)))?;
     Some(format!("{} {}", lost.process, lost.text))
 }

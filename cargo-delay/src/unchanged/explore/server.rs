@@ -94,9 +94,9 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
     command.env(MAP_ENV, if binary == job.binary { &job.map } else { Path::new("") });
     let executables = job.executables.as_ref().map(|list| fast::executables(binary).unwrap_or_else(|| list.clone()));
     command.envs(executables.map(|list| (EXECUTABLES_ENV, list)));
-    // `Node` needs the package `delay-tokio`, which also sets `denies_all`. With faults, any program that listens is a node too.
+    // With faults, any program that listens is a node too.
     let has_faults = || job.policy.settings.parse().is_ok_and(|it: Settings| !it.faults.is_empty());
-    command.envs((job.denies_all || job.executables.is_some() && has_faults()).then_some((NODES_ENV, "1")));
+    command.envs((job.may_start_nodes || job.executables.is_some() && has_faults()).then_some((NODES_ENV, "1")));
     // These would cost time in every execution, or change its steps.
     command.env_remove("TERM").env("RUST_BACKTRACE", "0").env_remove("RUST_LIB_BACKTRACE");
     command

@@ -35,7 +35,7 @@ enum Control {
 pub enum Search {
     /// The main searches choose the condition at single steps. Side searches and generated races leave the condition out.
     Main,
-    /// The condition has a phase of its own, and all other searches leave it out. `--tokio` turns it off instead of denying it.
+    /// The condition has a phase of its own, and all other searches leave it out.
     Side,
     /// The condition holds for whole executions, in any search.
     Any,
@@ -122,7 +122,7 @@ risks! {
     }
     Outages {
         name: "outages",
-        help: "A test that allows faults meets latency, downtime or a partition of any length. `--without risks` includes this kind",
+        help: "A test that allows faults meets latency, downtime or a partition of any length",
         assumption: "real networks have latency and outages of any length; `limit_outages` states which ones the test has to survive",
         control: Control::OffWith(Switch::NoOutages),
         search: Search::Generated,
@@ -130,7 +130,7 @@ risks! {
     }
     DataRace {
         name: "data-race",
-        help: "Two threads access the same memory, and nothing orders them. Denying this implies --check-memory",
+        help: "Two threads access the same memory, and nothing orders them. Denying this kind by name implies --check-memory",
         assumption: "the test has passed, but a data race is undefined behaviour, so another compiler or processor may break it",
         control: Control::OnWith(Switch::DataRaces),
         search: Search::Side,
@@ -138,7 +138,7 @@ risks! {
     }
     WeakMemory {
         name: "weak-memory",
-        help: "An atomic load returns an older value, as its ordering allows. Denying this implies --check-memory",
+        help: "An atomic load returns an older value, as its ordering allows. Denying this kind by name implies --check-memory",
         assumption: "a load returns an older value; the orderings allow that, although it may be rare or impossible on your processor",
         control: Control::OnWith(Switch::StaleReads),
         search: Search::Side,
@@ -147,8 +147,6 @@ risks! {
 }
 
 impl Risk {
-    /// The risks of release 0.4, which `--deny risks` and `--tokio` stand for. Later kinds follow them in the table.
-    pub const ORIGINAL: &[Self] = Self::ALL.split_at(7).0;
     /// The risks in which a task is late.
     pub const LATE: [Self; 2] = [Self::SlowTasks, Self::Cancellation];
 
