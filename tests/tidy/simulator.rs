@@ -91,9 +91,7 @@ fn every_unsafe_function_of_the_simulator_says_what_it_needs() {
 #[test]
 fn one_module_knows_the_revisions() {
     let mut problems = Vec::new();
-    let is_reader = |source: &Source| {
-        ["revision.rs", "settings.rs"].iter().any(|name| source.path == format!("{SIMULATOR}wire/{name}"))
-    };
+    let is_reader = |source: &Source| source.path == format!("{SIMULATOR}wire/settings.rs");
     for source in [SIMULATOR, "crates/simulator/delay-driver/src/"]
         .into_iter()
         .flat_map(below)
@@ -102,7 +100,7 @@ fn one_module_knows_the_revisions() {
         let lines = source.without_tests().lines().filter(|line| line.contains(".revision"));
         problems.extend(lines.map(|line| format!("{}: {}", source.path, line.trim())));
     }
-    none(&problems, "what an old trace needs is a `Rule` in `wire/revision.rs`");
+    none(&problems, "the simulator has one behaviour, and an old trace is migrated when it is loaded");
 }
 
 #[test]

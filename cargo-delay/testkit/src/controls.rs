@@ -9,7 +9,7 @@ use std::time::Duration;
 pub enum Fault {
     /// A datagram is lost, or a connection is refused, times out or is reset. A reset can lose a write that has returned `Ok`.
     ///
-    /// After [`limit_outages`], the look-up of a node's name can fail too.
+    /// The look-up of a node's name can fail too.
     Drop,
     /// A datagram arrives twice. The copy can be late.
     Duplicate,

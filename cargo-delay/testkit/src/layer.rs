@@ -5,7 +5,7 @@
 
 use crate::{
     held::{Ended, Message, READY_FRAMES_MAX, REQUEST_BODY, RESPONSE_BODY, Sender, hold},
-    simulator::{delay_sim_begin_request, delay_sim_pass_part, delay_sim_reads_ahead},
+    simulator::{delay_sim_begin_request, delay_sim_pass_part},
 };
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, request, response};
@@ -233,7 +233,8 @@ where
                 Ok(hold(index, sender(service, head, read_whole(body).await), parse_response).await)
             });
         }
-        if is_watched && request.body().size_hint().exact().is_some() && delay_sim_reads_ahead() {
+        if is_watched && request.body().size_hint().exact().is_some() {
+            // The body may name the operation, so a short request is read before its handler runs.
             _ = request.body_mut().poll_read_ahead(&mut Context::from_waker(Waker::noop()), READY_FRAMES_MAX);
         }
         let (response, ended) = (self.0.call(request), is_watched.then(|| Ended(index, Vec::new())));

@@ -48,7 +48,6 @@ exported! {
     fn delay_sim_call_returns(caller: usize, result: Slice<'_>) -> ();
     fn delay_sim_begin_request(head: Slice<'_>, index: &mut usize, is_held: &mut bool) -> bool;
     fn delay_sim_hold_request() -> usize;
-    fn delay_sim_reads_ahead() -> bool;
     fn delay_sim_pass_part(index: usize, part: Slice<'_>, bytes: Slice<'_>) -> ();
     fn delay_sim_held_request(index: usize, buffer: *mut u8, capacity: usize) -> usize;
     fn delay_sim_held_response(buffer: *mut u8, capacity: usize) -> usize;

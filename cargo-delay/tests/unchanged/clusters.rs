@@ -9,7 +9,7 @@ use std::{
 use tokio::{
     delay::{Fault, Node, faults, limit_outages},
     io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpListener, TcpStream, UdpSocket, lookup_host},
+    net::{TcpListener, TcpStream, UdpSocket},
     sync::mpsc,
     time::{Instant, sleep, timeout},
 };
@@ -63,12 +63,12 @@ fn datagrams(period: Duration) -> (Node, Node, mpsc::UnboundedReceiver<u8>) {
             while socket.recv(&mut number).await.is_ok() && sender.send(number[0]).is_ok() {}
         }
     });
+    let address = std::net::ToSocketAddrs::to_socket_addrs("sink:80").unwrap().next().unwrap();
     let source = Node::start("source", move || async move {
         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-        let sink = lookup_host("sink:80").await.unwrap().next().unwrap();
         for number in 0..6 {
             sleep(period).await;
-            socket.send_to(&[number], sink).await.unwrap();
+            socket.send_to(&[number], address).await.unwrap();
         }
     });
     (source, sink, received)

@@ -27,9 +27,6 @@ pub(crate) fn on_host<F>(name: String, main: impl Fn() -> F + Send + 'static)
 where
     F: Future<Output = ()> + Send + 'static,
 {
-    if !call("runs closures on nodes", "") {
-        return as_in_old_traces(name, main);
-    }
     let main = Arc::new(Main(main));
     thread::spawn(move || {
         loop {
@@ -46,25 +43,6 @@ where
                     Err(_) => std::process::exit(101),
                 }
                 // The runtime runs until the node crashes or the test ends.
-                mem::forget(runtime);
-            });
-            call("await crash", &name);
-        }
-    });
-}
-
-/// The same with the closure on the test's host. Traces of release 0.5 and earlier count these steps.
-fn as_in_old_traces<F>(name: String, main: impl Fn() -> F + Send + 'static)
-where
-    F: Future<Output = ()> + Send + 'static,
-{
-    thread::spawn(move || {
-        loop {
-            let (node, main) = (name.clone(), main());
-            thread::spawn(move || {
-                call("enter node", &node);
-                let runtime = new_runtime();
-                runtime.spawn(main);
                 mem::forget(runtime);
             });
             call("await crash", &name);

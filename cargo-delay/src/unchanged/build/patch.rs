@@ -93,7 +93,6 @@ pub(super) const TOKIO: &[Hook] = &[
                 let entered = crate::runtime::scheduler::Handle::MultiThread(handle.clone()); \
                 crate::runtime::context::enter_runtime(&entered, true, |_| { \
                     let (task, config) = (handle.shared.owned.assert_owner(task), &handle.shared.config); \
-                    if !crate::__delay::tell!(&*handle as *const Handle as usize, Pool::MayRunHooks) { return coop::budget(|| task.run()); } \
                     if let Some(hook) = &config.after_unpark { hook() } \
                     coop::budget(|| handle.__delay_poll(task)); \
                     if let Some(hook) = &config.before_park { hook() } \

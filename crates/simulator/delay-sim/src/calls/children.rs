@@ -26,7 +26,7 @@ use crate::{
     },
     scheduler::Wait,
     turns::Sim,
-    wire::{End, Fact, MILLISECOND, Rule},
+    wire::{End, Fact, MILLISECOND},
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
 use std::{ffi::CStr, path::Path, ptr};
@@ -95,10 +95,8 @@ impl Sim {
         let is_delayed = !id.is_null() && self.devices.children.chooses_slow_child(self.scheduler, frames::site());
         counter::release();
         let _start = guard_children(self);
-        if self.scheduler.follows(Rule::ChildTime) {
-            let time = CHILD_TIME.min(self.scheduler.time_to_next_timer());
-            self.scheduler.clock.pass(time);
-        }
+        let time = CHILD_TIME.min(self.scheduler.time_to_next_timer());
+        self.scheduler.clock.pass(time);
         self.outside.children.latest_start = Some(Mark::new(self.scheduler.clock.now()));
         let (test, result) = (libc::getpid(), processors::on_all(|| guard::slow_child::start(is_delayed, call)));
         if libc::getpid() != test {

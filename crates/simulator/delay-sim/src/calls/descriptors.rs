@@ -20,7 +20,7 @@ use crate::{
         node_clock::{NodeClock, deadline_after},
     },
     turns::{Sim, conflicts},
-    wire::{End, Kind, Rule, SOCKETS},
+    wire::{End, Kind, SOCKETS},
 };
 use libc::{c_ulong, itimerspec};
 
@@ -187,7 +187,7 @@ impl Descriptor<'_> {
         let table = &kernel.descriptors;
         match command {
             _ if table.is_reserved(fd) => fail(libc::EBADF),
-            libc::F_OFD_SETLK | libc::F_OFD_SETLKW if self.sim.scheduler.follows(Rule::RangeLocks) => {
+            libc::F_OFD_SETLK | libc::F_OFD_SETLKW => {
                 self.lock_range(command, std::ptr::with_exposed_provenance(argument))
             }
             libc::F_GETLK | libc::F_SETLK | libc::F_SETLKW if self.sim.programs.are_in_use() => {
@@ -291,7 +291,7 @@ wrap! {
 
     // Only mio's and other runtimes' kind of eventfd is simulated. Any other may be meant for a child process.
     fn eventfd(sim, count: u32, flags: i32) -> i32 {
-        if flags != libc::EFD_CLOEXEC | libc::EFD_NONBLOCK || !sim.scheduler.is_incident || !sim.scheduler.follows(Rule::SimulatedWakers) {
+        if flags != libc::EFD_CLOEXEC | libc::EFD_NONBLOCK || !sim.scheduler.is_incident {
             return programs::own(sim, eventfd::real(count, flags));
         }
         let mut kernel = sim.devices.kernel.as_it_is(sim.scheduler);

@@ -19,7 +19,7 @@ use crate::{
         guard,
     },
     turns::{Sim, conflicts::touch_file, incident::Faults},
-    wire::{Fact, Rule},
+    wire::Fact,
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
 use std::{
@@ -287,7 +287,7 @@ impl Descriptor<'_> {
         let kernel = &*devices.kernel;
         let flags = file.map_or(0, |_| write.flags | descriptor::flags(kernel, fd));
         let is_synchronous = flags & libc::O_DSYNC != 0;
-        let Some(file) = file.filter(|_| !is_synchronous || scheduler.follows(Rule::PowerCuts)) else {
+        let Some(file) = file else {
             files.skip_change();
             return self.move_offset(write, call(length));
         };
@@ -341,28 +341,20 @@ impl Sim {
     }
 }
 
-/// As `wrap!`, for the calls that are steps only under [`Rule::AllFileCalls`]. Each call may have several names.
-macro_rules! wrap_under_rule {
+/// As `wrap!`, for calls that may have several names.
+macro_rules! wrap_each {
     ($(fn [$($name:ident),+] $parameters:tt -> $result:ty $(as $signature:ident)? $body:block)*) => {
-        $(wrap_under_rule!(@each [$($name)+] $parameters -> $result [$($signature)?] $body);)*
+        $(wrap_each!(@names [$($name)+] $parameters -> $result [$($signature)?] $body);)*
     };
-    (@each [$($name:ident)+] $parameters:tt -> $result:ty [] $body:block) => {
-        $(wrap_under_rule!(@one $name $parameters -> $result $body);)+
+    (@names [$($name:ident)+] $parameters:tt -> $result:ty [] $body:block) => {
+        wrap! { @kernel $(fn $name $parameters -> $result $body)+ }
     };
-    (@each [$($name:ident)+] $parameters:tt -> $result:ty [$signature:ident] $body:block) => {
-        $(wrap_under_rule!(@one $name $parameters -> $result as $signature $body);)+
-    };
-    (@one $name:ident($sim:ident $(, $argument:ident: $type:ty)*) -> $result:ty $(as $signature:ident)? $body:block) => {
-        wrap! {
-            @kernel
-            fn $name($sim $(, $argument: $type)*) -> $result $(as $signature)? {
-                if $sim.scheduler.follows(Rule::AllFileCalls) $body else { $name::real($($argument),*) }
-            }
-        }
+    (@names [$($name:ident)+] $parameters:tt -> $result:ty [$signature:ident] $body:block) => {
+        wrap! { @kernel $(fn $name $parameters -> $result as $signature $body)+ }
     };
 }
 
-wrap_under_rule! {
+wrap_each! {
     fn [openat](sim, directory: i32, path: *const c_char, flags: i32, mode: u32) -> i32 as Openat {
         Name { sim, name: (directory, path) }.open(flags, mode)
     }

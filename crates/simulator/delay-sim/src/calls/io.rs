@@ -14,7 +14,6 @@ use crate::{
         Sim,
         conflicts::{before_pipe_use, touch_pipe},
     },
-    wire::Rule,
 };
 use libc::{c_void, iovec, msghdr, sockaddr};
 
@@ -125,15 +124,10 @@ impl Descriptor<'_> {
         let fd = self.fd;
         if self.file_type() == libc::S_IFREG {
             let send = |length| sendfile64::real(fd, from, offset, length);
-            let has_step = self.sim.scheduler.follows(Rule::AllFileCalls);
-            return if has_step {
-                self.copy_to_file(std::ptr::null_mut(), (from, offset), length, send)
-            } else {
-                send(length)
-            };
+            return self.copy_to_file(std::ptr::null_mut(), (from, offset), length, send);
         }
         let start = offset.as_ref().copied().unwrap_or_else(|| descriptor::position(&self.sim.devices.kernel, from));
-        if start < 0 || !self.sim.scheduler.follows(Rule::SendfileToStreams) {
+        if start < 0 {
             return fail(libc::EINVAL);
         }
         self.sim.before_file_use(Use::Read, || descriptor_path(from));

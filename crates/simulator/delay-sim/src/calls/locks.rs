@@ -12,7 +12,6 @@ use crate::{
         node_clock::{NodeClock, deadline_after},
     },
     turns::Sim,
-    wire::Rule,
 };
 use libc::{c_long, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, pthread_spinlock_t, sem_t, timespec};
 use std::ptr;
@@ -35,7 +34,7 @@ impl Word<'_> {
             libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
                 let woken = sim.wake(self.address, value as usize);
                 // A retry loop that yields while it holds a lock would take the lock again before the waiter runs.
-                if woken > 0 && sim.scheduler.has_yielded_often() && sim.scheduler.follows(Rule::FairWakes) {
+                if woken > 0 && sim.scheduler.has_yielded_often() {
                     sim.give_way();
                 }
                 return woken as c_long;
@@ -149,13 +148,12 @@ wrap! {
     }
 
     fn pthread_spin_lock(sim, lock: *mut pthread_spinlock_t) -> i32 {
-        if !sim.scheduler.follows(Rule::SpinLocks) { return pthread_spin_lock::real(lock); }
         Word { sim, address: lock.addr() }.acquire(|| libc::pthread_spin_trylock(lock))
     }
 
     fn pthread_spin_unlock(sim, lock: *mut pthread_spinlock_t) -> i32 {
         let result = pthread_spin_unlock::real(lock);
-        if sim.scheduler.follows(Rule::SpinLocks) { sim.released(lock.addr(), result) } else { result }
+        sim.released(lock.addr(), result)
     }
 
     fn pthread_rwlock_rdlock(sim, lock: *mut pthread_rwlock_t) -> i32 {

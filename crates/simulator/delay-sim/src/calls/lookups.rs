@@ -10,7 +10,7 @@ use crate::{
         Sim,
         incident::{FAILS_LOOKUP, Faults},
     },
-    wire::{Fault, Rule},
+    wire::Fault,
 };
 use libc::{addrinfo, c_char};
 use std::{
@@ -26,14 +26,12 @@ struct Resolver<'a> {
 impl Resolver<'_> {
     /// The address of `name`, or an error of `getaddrinfo`. `is_queried` says that a real look-up would ask a name server.
     fn look_up(&mut self, name: &str, is_queried: bool) -> Result<IpAddr, i32> {
-        let (has_new_rules, hosts) = (self.sim.scheduler.follows(Rule::Lookups), &mut self.sim.devices.hosts);
-        let relative = name.strip_suffix('.').filter(|_| has_new_rules).unwrap_or(name);
-        let node = hosts.named(name).or_else(|| hosts.named(relative));
-        let mut node = node.filter(|host| has_new_rules || hosts.name(*host) == name);
+        let (hosts, relative) = (&mut self.sim.devices.hosts, name.strip_suffix('.').unwrap_or(name));
+        let mut node = hosts.named(name).or_else(|| hosts.named(relative));
         let local = name.eq_ignore_ascii_case("localhost").then(|| Ipv4Addr::LOCALHOST.into());
         let other =
             local.or(self.sim.outside.access.hosts.get(&name.to_ascii_lowercase()).copied()).or(name.parse().ok());
-        if node.is_none() && other.is_none() && is_queried && has_new_rules && hosts.has_started_nodes() {
+        if node.is_none() && other.is_none() && is_queried && hosts.has_started_nodes() {
             node = Some(hosts.reserve(relative));
             self.sim.devices.outages.apply(self.sim.scheduler, &mut self.sim.devices.kernel, hosts);
         }
@@ -46,21 +44,19 @@ impl Resolver<'_> {
             );
         }
         match node {
-            Some(host) if has_new_rules && self.lookup_fails(host) => Err(libc::EAI_AGAIN),
+            Some(host) if self.lookup_fails(host) => Err(libc::EAI_AGAIN),
             Some(host) => Ok(address_of(host)),
             None => other.ok_or(libc::EAI_NONAME),
         }
     }
 
-    /// Whether the schedule lets the look-up of `host` fail. Tests from before this fault unwrap their look-ups, so only a test that
-    /// has called `limit_outages` gets it.
+    /// Whether the schedule lets the look-up of `host` fail.
     fn lookup_fails(&mut self, host: usize) -> bool {
-        self.sim.scheduler.budgets.outage_limits.is_some()
-            && (Faults::of(self.sim).inject_before(Call::Lookup(host)).is_some()
-                || self.sim.scheduler.budgets.may_deviate_with(Fault::Drop) && {
-                    let site = self.sim.scheduler.user_site(frames::site());
-                    self.sim.scheduler.choose_fault(Fault::Drop, site, &[FAILS_LOOKUP]) > 0
-                })
+        Faults::of(self.sim).inject_before(Call::Lookup(host)).is_some()
+            || self.sim.scheduler.budgets.may_deviate_with(Fault::Drop) && {
+                let site = self.sim.scheduler.user_site(frames::site());
+                self.sim.scheduler.choose_fault(Fault::Drop, site, &[FAILS_LOOKUP]) > 0
+            }
     }
 }
 

@@ -6,7 +6,6 @@ use crate::{
     machine::errno::answer,
     real::descriptor::{self, regular_file},
     turns::{Sim, incident::Faults},
-    wire::Rule,
 };
 use libc::c_void;
 use std::{ops::Range, path::PathBuf};
@@ -32,11 +31,7 @@ impl Sim {
         let is_shared = flags & libc::MAP_SHARED != 0;
         // `mprotect` can make the map writable later, so only the mode of the file counts.
         let is_writable = || descriptor::flags(&self.devices.kernel, fd) & libc::O_ACCMODE == libc::O_RDWR;
-        if !is_shared
-            || regular_file(&self.devices.kernel, fd).is_none()
-            || !self.scheduler.follows(Rule::PowerCuts)
-            || !is_writable()
-        {
+        if !is_shared || regular_file(&self.devices.kernel, fd).is_none() || !is_writable() {
             return address;
         }
         self.files.add_map(self.scheduler, address.addr()..address.addr() + length, fd, offset as u64);
@@ -48,7 +43,7 @@ impl Sim {
     unsafe fn sync_map(&mut self, address: *mut c_void, length: usize, flags: i32) -> i32 {
         // Without `MS_SYNC`, Linux only checks the arguments.
         let result = msync::real(address, length, flags & !libc::MS_SYNC);
-        if result != 0 || flags & libc::MS_SYNC == 0 || !self.scheduler.follows(Rule::PowerCuts) {
+        if result != 0 || flags & libc::MS_SYNC == 0 {
             return result;
         }
         let Some((file, start)) = self.files.mappings.position(address.addr()) else {

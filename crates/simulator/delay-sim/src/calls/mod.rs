@@ -24,9 +24,10 @@
 //!    | cannot be simulated | `sim.refuse("..")`, which leaves the test open |
 //!
 //! 3. If programs also make the call by its number, add it to `namesake` in `syscalls.rs`.
-//! 4. A new step, or a shift of the clock or the random numbers, changes the meaning of saved traces. Add a `Rule` with the present revision to `wire/revision.rs`,
-//!    and pass the call on unless `sim.scheduler.follows` that rule. If the top of that file lists the present revision as released, raise `REVISION` first.
-//! 5. Add a test to `cargo-delay/tests/unchanged/correct.rs`. The end-to-end tests run that file both with and without the simulator.
+//! 4. Add a test to `cargo-delay/tests/unchanged/correct.rs`. The end-to-end tests run that file both with and without the simulator.
+//!
+//! A new step needs no special care for saved traces. They are migrated when they are loaded, and the search around a pin finds
+//! steps that have moved.
 //!
 //! `cargo clippy -p delay-sim --features simulator` compiles all layers. A new file needs only its `mod` line.
 //!

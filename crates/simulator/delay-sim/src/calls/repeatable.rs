@@ -10,7 +10,7 @@ use crate::{
     real::epochs::is_date,
     scheduler::node_clock::NodeClock,
     turns::Sim,
-    wire::{Fact, Kind, MILLISECOND, Pace, Rule},
+    wire::{Fact, Kind, MILLISECOND, Pace},
 };
 use libc::{c_char, c_void, timespec};
 use std::ffi::CStr;
@@ -50,8 +50,7 @@ impl Sim {
         } else if site.is_direct() {
             self.scheduler.facts.learn(Fact::MeasuresTime, "");
         }
-        let is_always_slow = self.scheduler.is_incident && self.scheduler.follows(Rule::IncidentsWithoutStacks);
-        let is_slow = is_always_slow || site.is_direct() || self.scheduler.is_rereading();
+        let is_slow = self.scheduler.is_incident || site.is_direct() || self.scheduler.is_rereading();
         self.scheduler.clock.pass(if is_slow { 1000 } else { 0 });
         if site.is_direct() && self.devices.race.has_slow_tempo() {
             let time = MILLISECOND + self.scheduler.schedule.seed % MILLISECOND;

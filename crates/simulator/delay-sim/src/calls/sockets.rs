@@ -4,7 +4,7 @@
 use super::{confined, descriptors::Descriptor};
 use crate::{
     access::Address,
-    devices::{Devices, incident::Call},
+    devices::{Devices, hosts::offer_partition, incident::Call},
     kernel::{Answer, Endpoint, Object, Socket, descriptors::FdKind},
     machine::errno::{answer, fail},
     real::{
@@ -162,13 +162,12 @@ fn answer_to_connect(sim: &mut Sim, host: usize, peer: usize, site: Site) -> Ans
     let Devices { hosts, kernel, .. } = &mut *sim.devices;
     hosts.offer_partial_partition(sim.scheduler, kernel, host, peer, site);
     let outcomes = ["finds its connection refused", "gets no answer to its connect, as from a full backlog"];
-    match (
-        sim.scheduler.choose_fault(Fault::Drop, site, &outcomes),
-        hosts.offer_partition(sim.scheduler, kernel, host, peer, site),
-    ) {
+    let outcome = sim.scheduler.choose_fault(Fault::Drop, site, &outcomes);
+    offer_partition(sim.scheduler, kernel, host, peer, site);
+    match outcome {
         _ if injected == Some(Disruption::Drop) => Answer::Refusal,
-        (0, None) if injected.is_none() => Answer::Usual,
-        (1, _) => Answer::Refusal,
+        0 if injected.is_none() => Answer::Usual,
+        1 => Answer::Refusal,
         _ => Answer::Silence,
     }
 }

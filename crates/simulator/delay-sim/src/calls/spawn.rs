@@ -15,7 +15,7 @@ use crate::{
     scheduler::programs::TEST,
     turns::{Sim, memory::announce_checks, programs::needs_real_process, threads},
     wire::{
-        Fact, MILLISECOND, Rule,
+        Fact, MILLISECOND,
         executable::{COPIES_MAX, Executable},
     },
 };
@@ -56,7 +56,7 @@ impl Request {
     pub(super) unsafe fn start(&self, sim: &mut Sim) -> Result<i32, String> {
         let shown = as_path(self.path).file_name().unwrap_or_default().to_string_lossy();
         let foreign = || format!("`{shown}` is none of the workspace's binaries");
-        let loader = Loader::get().filter(|_| sim.scheduler.follows(Rule::Programs)).ok_or_else(foreign)?;
+        let loader = Loader::get().ok_or_else(foreign)?;
         let actions = sim.programs.file_actions.get(&self.actions.addr()).cloned().unwrap_or_default();
         let directory = self.directory(sim);
         let path = self.find(sim, directory.as_deref().unwrap_or(".".as_ref())).ok_or_else(foreign)?;

@@ -10,7 +10,6 @@ use crate::{
     machine::errno::fail,
     places::signatures::{self, Arguments, SYS_RENAMEAT, Signature},
     real::{descriptor, guard},
-    wire::{Rule, Settings},
 };
 use libc::{c_long, c_void};
 
@@ -24,64 +23,62 @@ enum Width {
     Long,
 }
 
-/// The wrapper that stands for a system call with the same arguments. Under the `settings` of an old trace, some have none.
-fn namesake(number: c_long, settings: &Settings) -> Option<(*const (), Width)> {
+/// The wrapper that stands for a system call with the same arguments.
+fn namesake(number: c_long) -> Option<(*const (), Width)> {
     let (int, long) = (|function| (function, Width::Int), |function| (function, Width::Long));
-    let (always, for_files, for_paths) = (None, Some(Rule::AllFileCalls), Some(Rule::PathSystemCalls));
-    let (namesake, rule) = match number {
-        libc::SYS_read => (long(io::read as _), always),
-        libc::SYS_write => (long(io::write as _), always),
-        SYS_SENDFILE => (long(io::sendfile64 as _), always),
-        libc::SYS_getrandom => (long(repeatable::getrandom as _), always),
-        libc::SYS_close => (int(descriptors::close as _), always),
-        libc::SYS_accept4 => (int(sockets::accept4 as _), always),
-        libc::SYS_sendmmsg => (int(io::sendmmsg as _), always),
-        libc::SYS_recvmmsg => (int(io::recvmmsg as _), always),
-        libc::SYS_epoll_create1 => (int(readiness::epoll_create1 as _), always),
-        libc::SYS_epoll_ctl => (int(readiness::epoll_ctl as _), always),
-        libc::SYS_epoll_pwait => (int(readiness::epoll_pwait as _), always),
-        libc::SYS_timerfd_create => (int(descriptors::timerfd_create as _), always),
-        libc::SYS_timerfd_settime => (int(descriptors::timerfd_settime as _), always),
-        libc::SYS_clock_gettime => (int(repeatable::clock_gettime as _), always),
-        libc::SYS_nanosleep => (int(threads::nanosleep as _), always),
-        libc::SYS_sched_yield => (int(threads::sched_yield as _), always),
-        libc::SYS_gettid => (int(threads::gettid as _), always),
-        libc::SYS_openat => (int(files::openat as _), for_files),
-        libc::SYS_writev => (long(io::writev as _), for_files),
-        libc::SYS_pread64 => (long(files::pread64 as _), for_files),
-        libc::SYS_pwrite64 => (long(files::pwrite64 as _), for_files),
-        libc::SYS_copy_file_range => (long(files::copy_file_range as _), for_files),
-        libc::SYS_ftruncate => (int(files::ftruncate64 as _), for_files),
-        libc::SYS_fallocate => (int(files::fallocate64 as _), for_files),
-        libc::SYS_fsync | libc::SYS_fdatasync => (int(files::fsync as _), for_files),
-        libc::SYS_syncfs => (int(files::syncfs as _), for_files),
-        libc::SYS_msync => (int(maps::msync as _), for_files),
-        libc::SYS_renameat2 => (int(files::renameat2 as _), for_files),
-        libc::SYS_linkat => (int(files::linkat as _), for_files),
-        libc::SYS_unlinkat => (int(files::unlinkat as _), for_files),
-        libc::SYS_mkdirat => (int(files::mkdirat as _), for_files),
-        libc::SYS_symlinkat => (int(files::symlinkat as _), for_paths),
-        libc::SYS_truncate => (int(files::truncate as _), for_paths),
+    Some(match number {
+        libc::SYS_read => long(io::read as _),
+        libc::SYS_write => long(io::write as _),
+        SYS_SENDFILE => long(io::sendfile64 as _),
+        libc::SYS_getrandom => long(repeatable::getrandom as _),
+        libc::SYS_close => int(descriptors::close as _),
+        libc::SYS_accept4 => int(sockets::accept4 as _),
+        libc::SYS_sendmmsg => int(io::sendmmsg as _),
+        libc::SYS_recvmmsg => int(io::recvmmsg as _),
+        libc::SYS_epoll_create1 => int(readiness::epoll_create1 as _),
+        libc::SYS_epoll_ctl => int(readiness::epoll_ctl as _),
+        libc::SYS_epoll_pwait => int(readiness::epoll_pwait as _),
+        libc::SYS_timerfd_create => int(descriptors::timerfd_create as _),
+        libc::SYS_timerfd_settime => int(descriptors::timerfd_settime as _),
+        libc::SYS_clock_gettime => int(repeatable::clock_gettime as _),
+        libc::SYS_nanosleep => int(threads::nanosleep as _),
+        libc::SYS_sched_yield => int(threads::sched_yield as _),
+        libc::SYS_gettid => int(threads::gettid as _),
+        libc::SYS_openat => int(files::openat as _),
+        libc::SYS_writev => long(io::writev as _),
+        libc::SYS_pread64 => long(files::pread64 as _),
+        libc::SYS_pwrite64 => long(files::pwrite64 as _),
+        libc::SYS_copy_file_range => long(files::copy_file_range as _),
+        libc::SYS_ftruncate => int(files::ftruncate64 as _),
+        libc::SYS_fallocate => int(files::fallocate64 as _),
+        libc::SYS_fsync | libc::SYS_fdatasync => int(files::fsync as _),
+        libc::SYS_syncfs => int(files::syncfs as _),
+        libc::SYS_msync => int(maps::msync as _),
+        libc::SYS_renameat2 => int(files::renameat2 as _),
+        libc::SYS_linkat => int(files::linkat as _),
+        libc::SYS_unlinkat => int(files::unlinkat as _),
+        libc::SYS_mkdirat => int(files::mkdirat as _),
+        libc::SYS_symlinkat => int(files::symlinkat as _),
+        libc::SYS_truncate => int(files::truncate as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_open => (int(files::open as _), for_paths),
+        libc::SYS_open => int(files::open as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_creat => (int(files::creat as _), for_paths),
+        libc::SYS_creat => int(files::creat as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_rename => (int(files::rename as _), for_paths),
-        SYS_RENAMEAT => (int(files::renameat as _), for_paths),
+        libc::SYS_rename => int(files::rename as _),
+        SYS_RENAMEAT => int(files::renameat as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_link => (int(files::link as _), for_paths),
+        libc::SYS_link => int(files::link as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_symlink => (int(files::symlink as _), for_paths),
+        libc::SYS_symlink => int(files::symlink as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_unlink => (int(files::unlink as _), for_paths),
+        libc::SYS_unlink => int(files::unlink as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_mkdir => (int(files::mkdir as _), for_paths),
+        libc::SYS_mkdir => int(files::mkdir as _),
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_rmdir => (int(files::rmdir as _), for_paths),
+        libc::SYS_rmdir => int(files::rmdir as _),
         _ => return None,
-    };
-    rule.is_none_or(|rule| settings.follows(rule)).then_some(namesake)
+    })
 }
 
 /// The system calls that can change files, and that the simulated disk does not know.
@@ -124,7 +121,7 @@ wrap! {
         if let Some((_, call)) = NOT_MODELLED.iter().find(|(known, _)| *known == number) {
             not_modelled(sim, call);
         }
-        if let Some((function, width)) = namesake(number, &sim.scheduler.schedule.settings) {
+        if let Some((function, width)) = namesake(number) {
             // Arguments beyond those that a function has are in registers that it ignores.
             let function = std::mem::transmute::<*const (), unsafe extern "C" fn(usize, usize, usize, usize, usize, usize) -> c_long>(function);
             let result = sim.as_program(|| function(a1, a2, a3, a4, a5, a6));
@@ -136,7 +133,7 @@ wrap! {
         if let Some(result) = programs::system_call(sim, number, a1 as i32) { return result; }
         match number {
             libc::SYS_futex => Word { sim, address: a1 }.futex(a2 as i32, a3 as u32, a4 as _),
-            libc::SYS_sync if sim.scheduler.follows(Rule::PathSystemCalls) => {
+            libc::SYS_sync => {
                 sim.sync_all();
                 0
             }
@@ -167,13 +164,11 @@ wrap! {
     // The kernel would pick a thread whose turn it is not. The handler is part of the program, and may wake other threads.
     fn kill(sim, process: i32, signal: i32) -> i32 {
         if let Some(result) = signals::kill(sim, process, signal) { return result; }
-        let result = match process == libc::getpid() {
-            true if !sim.scheduler.follows(Rule::SimulatedSignalHandlers) => libc::raise(signal),
-            true => sim.as_program(|| libc::raise(signal)),
-            false => {
-                if sim.outside.children.has_started { sim.before_child_use(); }
-                libc::kill(process, signal)
-            }
+        let result = if process == libc::getpid() {
+            sim.as_program(|| libc::raise(signal))
+        } else {
+            if sim.outside.children.has_started { sim.before_child_use(); }
+            libc::kill(process, signal)
         };
         sim.delivered(result)
     }

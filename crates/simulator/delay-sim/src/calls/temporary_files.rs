@@ -5,25 +5,15 @@ use crate::{
     machine::errno::{errno, fail},
     real::guard,
     turns::Sim,
-    wire::Rule,
 };
 use libc::{AT_FDCWD, c_char};
 use std::{
-    ffi::CStr,
     hash::{BuildHasher as _, RandomState},
     ptr, slice,
 };
 
 const PLACEHOLDER: &[u8] = b"XXXXXX";
 const LETTERS: &[u8] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
-
-/// Whether libc makes the file, as in an old trace. The guard would not see that call, so it is only made in `TMPDIR`.
-///
-/// # Safety
-/// `template` is a C string.
-unsafe fn leaves_to_libc(sim: &Sim, template: *const c_char) -> bool {
-    !sim.scheduler.follows(Rule::TemporaryFiles) && guard::is_temporary(CStr::from_ptr(template))
-}
 
 /// Writes random names into `template`, before a `suffix` of so many bytes, until `create` finds one that is not taken.
 /// `sim` is `None` in a run outside the simulation.
@@ -55,9 +45,6 @@ unsafe fn create_unique(
 /// # Safety
 /// `template` is a C string that can be written.
 unsafe fn make_file(sim: Option<&mut Sim>, template: *mut c_char, suffix: i32, flags: i32) -> i32 {
-    if sim.as_ref().is_some_and(|sim| leaves_to_libc(sim, template)) {
-        return mkostemps::real(template, suffix, flags);
-    }
     let flags = flags & !libc::O_ACCMODE | libc::O_RDWR | libc::O_CREAT | libc::O_EXCL;
     create_unique(sim, (template, suffix), |name| {
         name.map_or_else(|| files::open::real(template, flags, 0o600), |mut name| name.open(flags, 0o600))
@@ -67,9 +54,6 @@ unsafe fn make_file(sim: Option<&mut Sim>, template: *mut c_char, suffix: i32, f
 /// # Safety
 /// `template` is a C string that can be written.
 unsafe fn make_directory(sim: Option<&mut Sim>, template: *mut c_char) -> *mut c_char {
-    if sim.as_ref().is_some_and(|sim| leaves_to_libc(sim, template)) {
-        return mkdtemp::real(template);
-    }
     let call = || files::mkdir::real(template, 0o700);
     let result = create_unique(sim, (template, 0), |name| name.map_or_else(call, |mut name| name.create(call)));
     if result == 0 { template } else { ptr::null_mut() }

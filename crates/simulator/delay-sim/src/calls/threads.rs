@@ -15,7 +15,7 @@ use crate::{
         threads::{Routine, begin, update_thread},
         workers::Pthread,
     },
-    wire::{Code, End, Rule, THREADS_MAX},
+    wire::{Code, End, THREADS_MAX},
 };
 use libc::{c_char, c_void, pthread_t, timespec};
 use std::{ffi::CStr, ptr};
@@ -50,7 +50,7 @@ pub(super) extern "C" fn gettid() -> i32 {
 
 wrap! {
     fn pthread_create(sim, id: *mut pthread_t, attributes: *const libc::pthread_attr_t, routine: Routine, argument: *mut c_void) -> i32 {
-        if sim.threads.pthreads.len() >= THREADS_MAX && sim.scheduler.follows(Rule::ThreadReuse) {
+        if sim.threads.pthreads.len() >= THREADS_MAX {
             sim.end(End::TooManyThreads, &frames::site().to_string());
         }
         let (handle, gate) = match gates::spawn(attributes, Box::new(move |gate| begin(gate, routine, argument))) {

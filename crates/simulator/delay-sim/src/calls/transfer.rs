@@ -6,7 +6,7 @@ use super::{
     descriptors::{Descriptor, expose, ioctl},
 };
 use crate::{
-    devices::{fault_points::Before, incident::Call},
+    devices::{fault_points::Before, hosts::offer_partition, incident::Call},
     kernel::{IN, OUT},
     machine::{
         errno::{answer, checked, fail},
@@ -24,7 +24,7 @@ use crate::{
         incident::{Faults, LOSES_WRITE},
         nodes,
     },
-    wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Rule, Site, Switch},
+    wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Site, Switch},
 };
 use libc::{iovec, msghdr};
 
@@ -242,8 +242,7 @@ impl Transfer<'_> {
         let injected = Faults::of(self.sim).inject_before(Call::Send(peer, length)).map(|it| it.disruption);
         injected.or_else(|| {
             let outcomes = ["finds its connection reset", LOSES_WRITE];
-            let count = if self.sim.scheduler.follows(Rule::Retransmission) { 2 } else { 1 };
-            let alternative = self.sim.scheduler.choose_fault(Fault::Drop, self.site, &outcomes[..count]);
+            let alternative = self.sim.scheduler.choose_fault(Fault::Drop, self.site, &outcomes);
             [None, Some(Disruption::Drop), Some(Disruption::LostWrite)][alternative as usize]
         })
     }
@@ -267,19 +266,9 @@ impl Transfer<'_> {
                 Some(_) => self.sim.devices.kernel.now(self.sim.scheduler).reset(socket),
                 None => {}
             }
-            release = self
-                .sim
-                .devices
-                .hosts
-                .offer_partition(self.sim.scheduler, &mut self.sim.devices.kernel, host, peer.host, site)
-                .unwrap_or(0);
-            self.sim.devices.hosts.offer_partial_partition(
-                self.sim.scheduler,
-                &mut self.sim.devices.kernel,
-                host,
-                peer.host,
-                site,
-            );
+            let Sim { scheduler, devices, .. } = &mut *self.sim;
+            offer_partition(scheduler, &mut devices.kernel, host, peer.host, site);
+            devices.hosts.offer_partial_partition(scheduler, &mut devices.kernel, host, peer.host, site);
         }
         Descriptor { sim: self.sim, fd }.write_all(flags, bytes.len(), |sim, sent| {
             // A long write blocks, and goes on as a new request.
@@ -324,22 +313,13 @@ impl Transfer<'_> {
         let me = &self.sim.devices.kernel.sockets[socket];
         let (host, class) = (me.host, ancillary::class(me, message, to.address.is_ipv4()));
         let injected = Faults::of(self.sim).inject_before(Call::Datagram(to.host, buffers::length(message)));
-        self.sim.devices.hosts.offer_partial_partition(
-            self.sim.scheduler,
-            &mut self.sim.devices.kernel,
-            host,
-            to.host,
-            site,
-        );
-        let is_lost = self.sim.devices.kernel.now(self.sim.scheduler).cut_until(host, to.host).is_some()
-            || self
-                .sim
-                .devices
-                .hosts
-                .offer_partition(self.sim.scheduler, &mut self.sim.devices.kernel, host, to.host, site)
-                .is_some()
-            || self.sim.devices.kernel.cut_until(host, to.host).is_some()
-            || self.sim.scheduler.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
+        let Sim { scheduler, devices, .. } = &mut *self.sim;
+        devices.hosts.offer_partial_partition(scheduler, &mut devices.kernel, host, to.host, site);
+        if devices.kernel.now(scheduler).cut_until(host, to.host).is_none() {
+            offer_partition(scheduler, &mut devices.kernel, host, to.host, site);
+        }
+        let is_lost = devices.kernel.cut_until(host, to.host).is_some()
+            || scheduler.choose_fault(Fault::Drop, site, &["loses a datagram"]) > 0;
         let delays = match injected {
             Some(copy) if copy.disruption == Disruption::Duplicate && !is_lost => vec![0, copy.lasts * MILLISECOND],
             None if !is_lost => {

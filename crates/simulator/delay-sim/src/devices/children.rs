@@ -9,7 +9,7 @@
 use crate::{
     history::log::Offer,
     scheduler::{Scheduler, lateness::ROUNDING},
-    wire::{Fact, Kind, LATENESS, MILLISECOND, Rule, Site, Switch},
+    wire::{Fact, Kind, LATENESS, MILLISECOND, Site, Switch},
 };
 
 #[derive(Default)]
@@ -23,14 +23,11 @@ pub(crate) struct Children {
 impl Children {
     /// Whether the child that the running process is about to start is to be delayed.
     pub(crate) fn chooses_slow_child(&mut self, scheduler: &mut Scheduler, site: Site) -> bool {
-        if !scheduler.follows(Rule::ChildDelays) {
-            return false;
-        }
         // A child may race with a body that has no runtime.
         scheduler.history.log.is_open |= !scheduler.facts.has(Fact::HasRuntime);
         let is_slow = scheduler.choose(site, &["has its next child process delayed until the others wait"]) > 0;
         self.unawaited = scheduler.history.log.set_offer(scheduler.steps, Offer::Withdrawn).map(|entry| entry.step);
-        if is_slow && scheduler.follows(Rule::LateChildren) && !scheduler.has(Switch::NoLateChildren) {
+        if is_slow && !scheduler.has(Switch::NoLateChildren) {
             self.late.get_or_insert((scheduler.clock.after(u64::from(LATENESS) * MILLISECOND), site));
         }
         is_slow

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     history::log::Offer,
     scheduler::Scheduler,
-    wire::{Act, Branch, Effect, Fact, Fault, FaultPoint, Kind, Limits, Rule, Schedule, Site, Switch, mix, mix_bytes},
+    wire::{Act, Branch, Effect, Fact, Fault, FaultPoint, Kind, Limits, Schedule, Site, Switch, mix, mix_bytes},
 };
 use std::collections::BTreeMap;
 
@@ -87,9 +87,6 @@ impl FaultPoints {
             return None;
         }
         let text = format!("crashes with {}", hosts.nodes[host - 1]);
-        if !scheduler.follows(Rule::PowerCuts) {
-            return (scheduler.choose_fault(Fault::Crash, site, &[&text]) > 0).then_some(0);
-        }
         scheduler.facts.learn(Fact::MayCrash, "");
         let generation = disk.generation;
         if let Some((step, _)) = self.last.remove(&host).filter(|last| last.1 == generation) {

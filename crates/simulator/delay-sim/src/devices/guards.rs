@@ -16,7 +16,7 @@ use crate::{
         Scheduler,
         lateness::{self, LONGEST, Late, ROUNDING, Timer},
     },
-    wire::{Fact, Kind, LATENESS, Limits, MILLISECOND, Relevance, Rule, SOCKETS, Schedule, Site, Suspect},
+    wire::{Fact, Kind, LATENESS, Limits, MILLISECOND, Relevance, SOCKETS, Schedule, Site, Suspect},
 };
 use std::{
     cmp::Reverse,
@@ -256,8 +256,7 @@ impl Guards {
     fn suspects(&self, scheduler: &Scheduler, went_on: u32, inspects: bool) -> String {
         let is_suspect = |who: Who, expired @ &Expired { timer, .. }: &Expired| {
             let may_be_guard = (timer.is_timeout || who == scheduler.who()) && (timer.is_own_sleep || !inspects);
-            timer.scope != 0
-                && (expired.is_unanswered(went_on) || may_be_guard && scheduler.follows(Rule::SuspectedGuards))
+            timer.scope != 0 && (expired.is_unanswered(went_on) || may_be_guard)
         };
         let mut suspects: Vec<_> = self.expired.iter().filter(|(key, it)| is_suspect(key.0, it)).collect();
         suspects.sort_by_key(|(_, it)| Reverse(it.step));

@@ -9,7 +9,7 @@ use crate::{
     kernel::Kernel,
     scenario::{CALLER, REQUESTS},
     scheduler::Scheduler,
-    wire::{Event, Kind, MAIN, Rule, Switch},
+    wire::{Event, Kind, MAIN, Switch},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,9 +29,7 @@ pub(crate) struct Handlers {
 }
 
 pub(crate) fn needs_names(scheduler: &Scheduler) -> bool {
-    scheduler.limits.is_narrated
-        && scheduler.follows(Rule::HandlerEvents)
-        && scheduler.schedule.settings.scenario.as_ref().is_some_and(|it| it.race == REQUESTS)
+    scheduler.limits.is_narrated && scheduler.schedule.settings.scenario.as_ref().is_some_and(|it| it.race == REQUESTS)
 }
 
 impl Handlers {

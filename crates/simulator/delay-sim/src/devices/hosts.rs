@@ -4,7 +4,7 @@ use crate::{
     devices::kernel::KernelDevice,
     kernel::{Endpoint, address_of},
     scheduler::{Process, Scheduler, Wait, library_threads, programs},
-    wire::{Act, End, Fact, Fault, Kind, MILLISECOND, Rule, Site, TEST_HOST},
+    wire::{Act, End, Fact, Fault, Kind, MILLISECOND, Site, TEST_HOST},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,6 +17,26 @@ const PARTITION_MILLISECONDS: u64 = 30_000;
 fn partition_length(scheduler: &Scheduler) -> (u64, String) {
     let length = scheduler.budgets.outage_limits.map_or(u64::MAX, |it| it.longest).min(PARTITION_MILLISECONDS);
     (length * MILLISECOND, format!("{} s", f64::from(length as u32) / 1000.0))
+}
+
+/// Lets the schedule cut the link over which `from` is about to send, in both directions.
+pub(crate) fn offer_partition(
+    scheduler: &mut Scheduler,
+    kernel: &mut KernelDevice,
+    from: usize,
+    to: usize,
+    site: Site,
+) {
+    if from != to
+        && scheduler.budgets.may_deviate_with(Fault::Partition)
+        && let (length, words) = partition_length(scheduler)
+        && scheduler.choose_fault(Fault::Partition, site, &[&format!("is cut off from its peer for {words}")]) > 0
+    {
+        let heals = scheduler.clock.after(length);
+        for link in [(from, to), (to, from)] {
+            kernel.now(scheduler).cut(link, heals);
+        }
+    }
 }
 
 /// The processes of `host` never run again, apart from the threads that may be global.
@@ -45,8 +65,6 @@ pub(crate) struct Hosts {
     pub(crate) nodes: Vec<String>,
     /// The hosts whose names were looked up, and which the test has not started yet.
     reserved: BTreeSet<usize>,
-    /// Only for old traces: when two hosts, the lower first, can reach each other again.
-    heals: BTreeMap<(usize, usize), u64>,
     /// The hosts that run the workload of a `crash_test`.
     pub(crate) workloads: BTreeSet<usize>,
     /// The nodes that are programs which the test has started itself. Nothing could restart those, so they never crash.
@@ -131,36 +149,7 @@ impl Hosts {
         (0..=self.nodes.len()).find(|host| address_of(*host) == ip)
     }
 
-    /// Lets the schedule cut the link over which `from` is about to send, in both directions.
-    ///
-    /// In an old trace the kernel knows nothing of this cut. The caller has to apply it, and gets the time at which it heals.
-    pub(crate) fn offer_partition(
-        &mut self,
-        scheduler: &mut Scheduler,
-        kernel: &mut KernelDevice,
-        from: usize,
-        to: usize,
-        site: Site,
-    ) -> Option<u64> {
-        let pair = (from.min(to), from.max(to));
-        if from != to
-            && scheduler.budgets.may_deviate_with(Fault::Partition)
-            && let (length, words) = partition_length(scheduler)
-            && scheduler.choose_fault(Fault::Partition, site, &[&format!("is cut off from its peer for {words}")]) > 0
-        {
-            let heals = scheduler.clock.after(length);
-            if scheduler.follows(Rule::Retransmission) {
-                for link in [(from, to), (to, from)] {
-                    kernel.now(scheduler).cut(link, heals);
-                }
-            } else {
-                self.heals.insert(pair, heals);
-            }
-        }
-        self.heals.get(&pair).copied().filter(|heals| *heals > scheduler.clock.now())
-    }
-
-    /// Lets the schedule cut the link over which `from` is about to send, in that direction or in both. The kernel applies the cut.
+    /// Lets the schedule cut the link over which `from` is about to send, in that direction or in both.
     pub(crate) fn offer_partial_partition(
         &self,
         scheduler: &mut Scheduler,
@@ -189,15 +178,9 @@ impl Hosts {
     /// Whether `host` can crash now.
     ///
     /// A process that the schedule has delayed may hold a static lock, which would outlive the crash and hang the test. So there is no
-    /// crash until that process has come to a call on a file. A delay at that call leads to the same states of the disk. Older traces
-    /// also have no crash beside a process that has yielded or was preempted.
+    /// crash until that process has come to a call on a file. A delay at that call leads to the same states of the disk.
     pub(super) fn may_crash(&self, scheduler: &Scheduler, host: usize) -> bool {
-        let settings = &scheduler.schedule.settings;
-        let is_safe = |process: &Process| {
-            process.host != host
-                || settings.follows(Rule::PowerCuts) && process.is_at_file_call
-                || settings.follows(Rule::StrictDisk) && !process.is_delayed
-        };
+        let is_safe = |process: &Process| process.host != host || process.is_at_file_call || !process.is_delayed;
         let mut interrupted =
             scheduler.queue.interrupted().chain(scheduler.delays.stalled.clone()).chain(scheduler.late_process());
         let is_running = host != 0 && !self.finished.contains(&host) && !self.servers.contains(&host);

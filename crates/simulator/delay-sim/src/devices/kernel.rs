@@ -6,23 +6,16 @@
 use crate::{
     kernel::{Kernel, descriptors::Descriptors},
     scheduler::Scheduler,
-    wire::{Rule, Settings},
 };
 use std::{
     mem,
     ops::{Deref, DerefMut},
 };
 
+#[derive(Default)]
 pub(crate) struct KernelDevice(Kernel);
 
 impl KernelDevice {
-    pub(crate) fn new(settings: &Settings) -> Self {
-        let mut kernel = Kernel::default();
-        kernel.has_old_rules = !settings.follows(Rule::Retransmission);
-        kernel.descriptors.are_exposed = !settings.follows(Rule::Placeholders);
-        Self(kernel)
-    }
-
     /// The kernel, brought up to the present.
     #[inline]
     pub(crate) fn now<'a>(&'a mut self, scheduler: &'a mut Scheduler) -> Change<'a> {

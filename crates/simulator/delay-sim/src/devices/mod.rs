@@ -70,7 +70,7 @@ impl Devices {
         let (handlers, sqlite) = Default::default();
         let (outages, injector) = (Outages::default(), Injector::new(schedule));
         Self {
-            kernel: KernelDevice::new(&schedule.settings),
+            kernel: KernelDevice::default(),
             tasks,
             guards,
             sleeps,

@@ -3,7 +3,7 @@
 use crate::{
     protocols::statements::{Statement, sql},
     scheduler::Scheduler,
-    wire::{Addresses, Fault, Kind, Rule, ServerExchange},
+    wire::{Addresses, Fault, Kind, ServerExchange},
 };
 use std::collections::BTreeMap;
 
@@ -26,7 +26,6 @@ impl Sqlite {
     /// With faults of the disk, a report is about the calls on files, which statements would hide.
     pub(crate) fn is_logged(scheduler: &Scheduler) -> bool {
         scheduler.limits.is_narrated
-            && scheduler.follows(Rule::HandlerEvents)
             && scheduler.history.log.is_open
             && scheduler.history.log.has_room()
             && ![Fault::Crash, Fault::IoError].into_iter().any(|fault| scheduler.budgets.allows(fault))

@@ -4,7 +4,7 @@ use super::workers::Workers;
 use crate::{
     history::BODY,
     scheduler::{Poll, Process, Scheduler, Wait},
-    wire::{End, Fact, Rule, Site, Switch},
+    wire::{End, Fact, Site, Switch},
 };
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -79,7 +79,7 @@ impl Tasks {
     fn move_to_host_of_runtime(&self, scheduler: &mut Scheduler, task: usize, runtime: usize) {
         let Some(builder) = self.builders.get(&runtime) else { return };
         let Process { host, has_crashed, .. } = scheduler.processes[*builder];
-        if host != 0 && scheduler.follows(Rule::WholeNodes) {
+        if host != 0 {
             let task = &mut scheduler.processes[task];
             (task.host, task.has_crashed, task.has_ended) = (host, has_crashed, has_crashed);
         }
@@ -98,7 +98,7 @@ impl Tasks {
         let runtime = scheduler.me().polled_by.take().unwrap_or(0);
         scheduler.me().polled_at = scheduler.steps;
         self.workers.free_worker(scheduler, runtime);
-        if let Some(left) = scheduler.me().left_runtime.take().filter(|_| scheduler.follows(Rule::PollsInPlace)) {
+        if let Some(left) = scheduler.me().left_runtime.take() {
             scheduler.wake(usize::MAX, |wait| *wait == Wait::Worker(left));
         }
         if scheduler.me().job.is_some() {
@@ -167,7 +167,6 @@ impl Tasks {
     /// tokio drops the future or the output of a task.
     pub(crate) fn task_is_dropped(&mut self, scheduler: &Scheduler, id: u64) {
         if self.unjoined_panics.contains_key(&id)
-            && scheduler.follows(Rule::EndAfterPanic)
             && !scheduler.has(Switch::NoTaskPanics)
             && !scheduler.has(Switch::AllTaskPanics)
             // The oracle of a generated race needs the results of all calls.

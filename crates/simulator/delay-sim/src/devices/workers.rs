@@ -12,7 +12,7 @@
 
 use crate::{
     scheduler::{Scheduler, Wait, queue::Turn},
-    wire::{Rule, Site, Switch},
+    wire::{Site, Switch},
 };
 use std::collections::{BTreeMap, VecDeque};
 
@@ -69,8 +69,7 @@ impl Workers {
 
     /// The pool of a runtime, if it is to show the program the workers that tokio has.
     fn exact_pool(&mut self, scheduler: &Scheduler, runtime: usize) -> Option<&mut Pool> {
-        let is_exact = scheduler.has(Switch::Workers) && scheduler.follows(Rule::ExactWorkers);
-        self.pools.get_mut(&runtime).filter(|_| is_exact)
+        self.pools.get_mut(&runtime).filter(|_| scheduler.has(Switch::Workers))
     }
 
     /// The program learns how many workers the runtime has.

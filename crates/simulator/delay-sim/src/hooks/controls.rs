@@ -7,7 +7,7 @@ use crate::{
     scheduler::{Wait, budgets::OutageLimits},
     server::start,
     turns::{Sim, crashes::Node, incident::Faults, nodes},
-    wire::{Act, Control, End, Fact, Fault, Kind, Rule, parse_fault},
+    wire::{Act, Control, End, Fact, Fault, Kind, parse_fault},
 };
 
 #[unsafe(no_mangle)]
@@ -54,7 +54,6 @@ impl Sim {
             (Control::Undecided, _) => self.end(End::Unsupported, text),
             (Control::Settle, _) => return self.block(Wait::Idle, None),
             (Control::AddNode, _) => return add_node(self, text),
-            (Control::RunsClosuresOnNodes, _) => return self.scheduler.follows(Rule::WholeNodes),
             (Control::ShareLoopback, _) => {
                 self.devices.kernel.as_it_is(self.scheduler).shares_ports |= !self.devices.hosts.has_nodes();
                 return self.devices.kernel.shares_ports;
@@ -103,10 +102,8 @@ fn end_set_up(sim: &mut Sim) {
     sim.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
     sim.scheduler.history.log.explore_from_here();
     sim.scheduler.budgets.applicable.clear();
-    if sim.scheduler.follows(Rule::NodeProcesses) {
-        sim.files.record_stores(sim.scheduler);
-        sim.files.disk.sync_all_hosts();
-    }
+    sim.files.record_stores(sim.scheduler);
+    sim.files.disk.sync_all_hosts();
     start::reach(sim);
     sim.devices.injector.iter_mut().for_each(|it| it.end_set_up(&sim.scheduler.schedule));
 }

@@ -5,7 +5,7 @@ use crate::{
     machine::frames,
     scenario::{Obstacle, Text},
     turns::{LOG_FILTER, LOG_LEVEL, Sim},
-    wire::{Act, Activity, Fact, LibraryHook, Rule, Switch},
+    wire::{Act, Activity, Fact, LibraryHook, Switch},
 };
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -35,9 +35,7 @@ pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool
     let (first, rest) = text.split_once(' ').unwrap_or_default();
     match hook {
         LibraryHook::GetsRequest => {
-            return sim.scheduler.follows(Rule::FrameworkRequests)
-                && sim.scheduler.has(Switch::RaceRequests)
-                && !sim.devices.handlers.serves_socket(sim.scheduler);
+            return sim.scheduler.has(Switch::RaceRequests) && !sim.devices.handlers.serves_socket(sim.scheduler);
         }
         LibraryHook::CannotRace => {
             if let Ok(obstacle) = first.parse()

@@ -6,7 +6,7 @@ use super::slice::Slice;
 use crate::{
     scenario::{Form, Role},
     turns::{Sim, callers::Caller},
-    wire::{Fact, Rule},
+    wire::Fact,
 };
 use std::ptr;
 
@@ -96,12 +96,6 @@ extern "C" fn delay_sim_hold_request() -> usize {
     in_simulation(|sim| sim.devices.race.hold_request(sim.scheduler, &mut sim.devices.kernel))
 }
 
-/// Whether the layer is to read a short request before its handler does, because the body may name the operation.
-#[unsafe(no_mangle)]
-extern "C" fn delay_sim_reads_ahead() -> bool {
-    in_simulation(|sim| sim.scheduler.follows(Rule::RequestNames))
-}
-
 /// A [`crate::scenario::Part`] of the test's exchange with this `index` passes the layer.
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_pass_part(index: usize, part: Slice, bytes: Slice) {
@@ -110,12 +104,6 @@ extern "C" fn delay_sim_pass_part(index: usize, part: Slice, bytes: Slice) {
             sim.devices.race.passes_layer(sim.scheduler, index, part, bytes.as_bytes());
         }
     });
-}
-
-/// The layer of release 0.4 passes only the response to the latest request.
-#[unsafe(no_mangle)]
-extern "C" fn delay_sim_end_request(response: Slice) {
-    in_simulation(|sim| sim.devices.race.end_exchange(sim.scheduler, response.as_bytes()));
 }
 
 /// Returns the length of the response for the request that was held last. If the response fits, copies it and ends that exchange.

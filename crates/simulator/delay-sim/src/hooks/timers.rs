@@ -5,7 +5,7 @@ use crate::{
     machine::frames,
     scheduler::lateness::Timer,
     turns::Sim,
-    wire::{Fact, Kind, Rule, Site, hook, mix},
+    wire::{Fact, Kind, Site, hook, mix},
 };
 
 /// The frames of the program that do not belong to the scope of a timer. Each branch of a `select!` is a call of its own.
@@ -116,8 +116,7 @@ impl Sim {
 
     /// Returns whether the schedule has the task stand still until `timer` is due.
     fn offer_expiry(&mut self, timer: Timer, site: Site, left: u64) -> bool {
-        let is_choice = self.scheduler.may_expire(left)
-            && (timer.is_timeout || site.caller != 0 && self.scheduler.follows(Rule::SleepsAsTimeouts));
+        let is_choice = self.scheduler.may_expire(left) && (timer.is_timeout || site.caller != 0);
         if timer.is_timeout || is_choice {
             self.keep_stack();
         }

@@ -5,7 +5,7 @@ use crate::{
     machine::frames,
     scheduler::{Poll, Process, Wait, programs::task_id},
     turns::Sim,
-    wire::{End, Fact, Kind, Limits, MILLISECOND, Rule, Switch, hook},
+    wire::{End, Fact, Kind, Limits, MILLISECOND, Switch, hook},
 };
 use std::{env, mem};
 
@@ -82,7 +82,6 @@ impl MultiThreadRuntime<'_> {
             hook::Pool::MayDivert { workers } => return workers > 1 || scheduler.facts.has(Fact::IsConverted),
             hook::Pool::HasThreadHooks => tasks.workers.borrow_threads(scheduler, runtime),
             hook::Pool::MayLendThread => return tasks.workers.borrows_threads(runtime),
-            hook::Pool::MayRunHooks => return scheduler.follows(Rule::WorkerHooks),
             hook::Pool::IsCounted => tasks.workers.counts_workers(scheduler, runtime),
             hook::Pool::DropsTasks => self.before_dropping_tasks(),
             hook::Pool::StopsDrivers => {
@@ -91,8 +90,7 @@ impl MultiThreadRuntime<'_> {
                 }
                 self.sim.memory.acquire_all();
             }
-            hook::Pool::WorkerEnds if scheduler.follows(Rule::PollsInPlace) => self.await_polls_in_place(),
-            hook::Pool::WorkerEnds => {}
+            hook::Pool::WorkerEnds => self.await_polls_in_place(),
         }
         true
     }

@@ -58,10 +58,6 @@ enum Due {
     Release(usize),
     /// The retransmission or keepalive timer of a socket expires.
     Connection(usize),
-    /// In an old trace, a socket whose peer has lost power sends its first keepalive probe.
-    OldProbe(usize),
-    /// In an old trace, the last such probe has had no answer.
-    OldGiveUp(usize),
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "independent flags, as in the kernel")]
@@ -132,8 +128,6 @@ pub(crate) struct Kernel {
     owners: ports::Owners,
     /// The test has called `Node::share_loopback`.
     pub(crate) shares_ports: bool,
-    /// The execution replays a trace from before [`Rule::Retransmission`](crate::wire::Rule::Retransmission).
-    pub(crate) has_old_rules: bool,
     /// The sockets for which the program has asked for any free port.
     pub(crate) seekers: Vec<usize>,
     pub(crate) links: Links,
@@ -235,8 +229,6 @@ impl Kernel {
                 Some((_, Due::Syn(socket, tries))) => self.connection(socket).ask(tries),
                 Some((_, Due::Release(socket))) => self.connection(socket).flush(),
                 Some((_, Due::Connection(socket))) => self.connection(socket).expire(),
-                Some((_, Due::OldProbe(socket))) => self.connection(socket).old_probe(),
-                Some((_, Due::OldGiveUp(socket))) => self.connection(socket).old_give_up(),
                 None => {}
             }
         }

@@ -18,7 +18,7 @@ mod words;
 
 use crate::{
     scheduler::Scheduler,
-    wire::{Addresses, Culprit, Effect, Fact, Kind, Relevance, Rule, Site, Switch},
+    wire::{Addresses, Culprit, Effect, Fact, Kind, Relevance, Site, Switch},
 };
 use clocks::{Moment, Threads};
 use evidence::{Action, Evidence, Locate};
@@ -74,7 +74,7 @@ impl Memory {
     /// `thread` is the key of the running thread.
     pub(crate) fn new(scheduler: &Scheduler, thread: usize, locate: Locate) -> Self {
         // Random incidents skip the poison for speed. Their replays skip it too, or `malloc` would return other addresses.
-        let poisons = scheduler.follows(Rule::FreedMemory) && !scheduler.is_incident;
+        let poisons = !scheduler.is_incident;
         let mut memory = Self {
             model: scheduler.schedule.settings.checks_memory().then(Box::default),
             quarantine: poisons.then(Quarantine::default),

@@ -386,12 +386,6 @@ impl Judge {
         }
     }
 
-    /// Whether a `path` of the test leads to its temporary directory.
-    pub(crate) fn is_temporary(&self, path: &[u8]) -> bool {
-        let entry = self.walk(Caller::Test, libc::AT_FDCWD, path, true);
-        entry.ok().flatten().is_some_and(|entry| self.places.of(&entry.path) == Place::Temporary)
-    }
-
     /// The canonical form of a `path` as the test sees it, or the error of `realpath`. `None` for something without a name.
     pub(crate) fn canonical(&self, path: &[u8]) -> Option<Result<PathBuf, i32>> {
         let entry = self.walk(Caller::Test, libc::AT_FDCWD, path, true).transpose()?;

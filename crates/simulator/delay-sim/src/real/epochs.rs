@@ -9,7 +9,7 @@ use crate::{
     history::facts::Facts,
     machine::real_time::{self, SECOND, nanoseconds},
     scheduler::{Scheduler, node_clock::NodeClock},
-    wire::{Fact, Pace, Rule, Schedule, Switch},
+    wire::{Fact, Pace, Schedule, Switch},
 };
 use libc::timespec;
 
@@ -64,8 +64,7 @@ impl Epochs {
 
     /// The date for a file that the running process changes now, or `None` if files keep their real times.
     pub(crate) fn file_date(&self, scheduler: &Scheduler) -> Option<u64> {
-        (!self.has_real_date && scheduler.follows(Rule::FileTimes))
-            .then(|| self.shown(NodeClock::of(scheduler), libc::CLOCK_REALTIME, scheduler.clock.now()))
+        (!self.has_real_date).then(|| self.shown(NodeClock::of(scheduler), libc::CLOCK_REALTIME, scheduler.clock.now()))
     }
 
     /// The virtual time at which `clock` shows `time` on a `node`.

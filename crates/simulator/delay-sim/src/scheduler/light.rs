@@ -13,7 +13,7 @@
 //! operations leaves the times of all messages as they are.
 
 use super::{Scheduler, queue::Turn};
-use crate::wire::{IDLE_STEPS, Kind, Rule};
+use crate::wire::{IDLE_STEPS, Kind};
 
 /// In an incident, a process is not suspected of spinning during this many first steps of its turn. A turn is usually shorter.
 const SHORT_TURN_STEPS: u32 = 256;
@@ -31,7 +31,7 @@ impl ShortTurn {
     /// Works out these limits for the turn that begins now. Outside an incident both are 0.
     pub(super) fn begin(scheduler: &Scheduler) -> Self {
         let Scheduler { steps, limits, queue, .. } = scheduler;
-        if !scheduler.is_incident || !scheduler.follows(Rule::IncidentsWithoutStacks) {
+        if !scheduler.is_incident {
             return Self::default();
         }
         let end = steps + SHORT_TURN_STEPS;

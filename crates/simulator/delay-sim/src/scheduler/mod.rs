@@ -36,8 +36,7 @@ use crate::{
     kernel::timeline::Timeline,
     scenario::CALLER,
     wire::{
-        Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, NEVER, Rule, Schedule, Site, Switch, mix,
-        mix_bytes,
+        Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, NEVER, Schedule, Site, Switch, mix, mix_bytes,
     },
 };
 use body::Body;
@@ -248,7 +247,7 @@ impl Scheduler {
             suspended: Vec::new(),
             alarm: None,
             kernel_due: None,
-            timeline: (limits.is_narrated && schedule.settings.follows(Rule::Timeline)).then(Box::default),
+            timeline: limits.is_narrated.then(Box::default),
             node_clocks: Vec::new(),
             schedule,
             limits,
@@ -456,10 +455,6 @@ impl Scheduler {
             self.history.overlaps.note_jump(self.steps, self.clock.now(), may_be_outlasted);
         }
         true
-    }
-
-    pub(crate) fn follows(&self, rule: Rule) -> bool {
-        self.schedule.settings.follows(rule)
     }
 
     /// The host whose crash can undo the changes that the running process makes to files.

@@ -6,7 +6,7 @@ use crate::{
     real::{assembly, driver},
     scheduler::node_clock::NodeClock,
     turns::{Sim, memory::announce_checks},
-    wire::{Fact, Rule},
+    wire::Fact,
 };
 use std::{mem, ptr};
 
@@ -39,7 +39,7 @@ unsafe fn answer_counter(context: &mut libc::ucontext_t) -> bool {
     let Some(instruction) = [&[0x0f, 0x31][..], &[0x0f, 0x01, 0xf9]].into_iter().find(is_there) else { return false };
     // No step, since this is a signal's stack. Two readings still differ.
     let time = Sim::enter().map_or(0, |sim| {
-        let jitter = if sim.scheduler.follows(Rule::CounterJitter) { sim.scheduler.draw() % COUNTER_JITTER } else { 0 };
+        let jitter = sim.scheduler.draw() % COUNTER_JITTER;
         sim.scheduler.clock.pass(1 + jitter);
         sim.epochs.shown(NodeClock::of(sim.scheduler), libc::CLOCK_MONOTONIC, sim.scheduler.clock.now())
     });
@@ -131,7 +131,7 @@ unsafe extern "C" fn handle(signal: i32, info: *mut libc::siginfo_t, context: *m
         driver::tell(Fact::Overflow, name.as_deref().unwrap_or("a thread"));
     }
     if let Some(mut sim) = Sim::enter() {
-        if !is_overflow && sim.scheduler.follows(Rule::FreedMemory) {
+        if !is_overflow {
             note_signal(&mut sim, signal, &*info, &*context);
         }
         sim.answer();

@@ -13,7 +13,7 @@ use crate::{
         locks::release_all,
     },
     scheduler::{Wait, programs::TEST},
-    wire::{End, Kind, Rule, Site},
+    wire::{End, Kind, Site},
 };
 use std::io;
 
@@ -39,10 +39,8 @@ impl Node<'_> {
     pub(crate) fn begin_workload(&mut self) {
         let host = self.host;
         self.sim.devices.hosts.workloads.insert(host);
-        if self.sim.scheduler.follows(Rule::StrictDisk) {
-            self.sim.scheduler.workloads.begin(host);
-            self.sim.files.watch_all_maps(self.sim.scheduler, host);
-        }
+        self.sim.scheduler.workloads.begin(host);
+        self.sim.files.watch_all_maps(self.sim.scheduler, host);
     }
 
     /// The workload on this node has returned or crashed. Completes a deferred crash, and returns whether there was one.
@@ -74,7 +72,7 @@ impl Node<'_> {
             self.sim.end(End::Exit, "");
         }
         self.sim.files.record_stores(self.sim.scheduler);
-        let locked = Files::files_with_process_locks(self.sim.scheduler, &mut self.sim.devices.kernel, host);
+        let locked = Files::files_with_process_locks(&mut self.sim.devices.kernel, host);
         self.release_locks();
         let result = self.sim.files.restore_after_power_cut(host, &Reverted::new(), locked);
         self.sim.after_restoring(result);
@@ -93,11 +91,7 @@ impl Node<'_> {
     pub(super) fn crash(&mut self, cause: Cause) {
         let host = self.host;
         let crash = self.sim.files.disk.crash(host);
-        let result = if self.sim.scheduler.follows(Rule::PowerCuts) {
-            self.cut_power(&crash, cause)
-        } else {
-            self.sim.files.revert_whole_files(self.sim.scheduler, &crash)
-        };
+        let result = self.cut_power(&crash, cause);
         self.sim.after_restoring(result);
         close_all(self.sim.scheduler, &mut self.sim.devices.kernel, host);
         programs::end_with_host(self.sim, host);
@@ -120,7 +114,7 @@ impl Node<'_> {
         self.check_obstacles();
         let state =
             self.sim.files.choose_state(self.sim.scheduler, &mut self.sim.devices.fault_points, crash, cause)?;
-        let locked = Files::files_with_process_locks(self.sim.scheduler, &mut self.sim.devices.kernel, host);
+        let locked = Files::files_with_process_locks(&mut self.sim.devices.kernel, host);
         self.release_locks();
         self.sim.files.restore_after_power_cut(host, &state, locked)
     }

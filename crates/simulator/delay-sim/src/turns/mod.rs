@@ -105,7 +105,7 @@ impl Sim {
         let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
             memory: Memory::new(&scheduler, memory::thread_key(gate), frames::place),
-            files: Files::new(&schedule.settings),
+            files: Files::default(),
             epochs: Epochs::new(schedule, &access),
             outside: Outside::new(access, *limits),
             output: Output::default(),

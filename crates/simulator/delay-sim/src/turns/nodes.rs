@@ -9,7 +9,7 @@ use crate::{
         library_threads::Tie,
         programs::{self, TEST},
     },
-    wire::{Act, Fact, Fault, Kind, MILLISECOND, Rule},
+    wire::{Act, Fact, Fault, Kind, MILLISECOND},
 };
 
 /// The faults that need a link between two hosts, or a node that they can strike without restarting it.
@@ -29,10 +29,7 @@ pub(crate) fn give_hosts_to_servers(sim: &mut Sim) {
     let Sim { scheduler, devices, programs, .. } = sim;
     // The servers keep their addresses only if the hosts share loopback.
     let can_share = devices.kernel.shares_ports || devices.hosts.nodes.is_empty();
-    if !can_share
-        || !scheduler.follows(Rule::NodeProcesses)
-        || !FAULTS_OF_SERVERS.iter().any(|it| scheduler.budgets.has_left(*it))
-    {
+    if !can_share || !FAULTS_OF_SERVERS.iter().any(|it| scheduler.budgets.has_left(*it)) {
         return;
     }
     let servers = programs.all.iter_mut().enumerate().filter(|(_, it)| it.resources.is_server && it.host == 0);
@@ -53,7 +50,7 @@ pub(crate) fn give_hosts_to_servers(sim: &mut Sim) {
 
 /// Whether the running process is on a node that fails as a process does.
 pub(crate) fn is_on_node(sim: &mut Sim) -> bool {
-    sim.devices.hosts.is_node(sim.scheduler.me().host) && sim.scheduler.follows(Rule::NodeProcesses)
+    sim.devices.hosts.is_node(sim.scheduler.me().host)
 }
 
 /// Tells reports that the running program ends, in a sentence without its subject. If that `is_error` of a node, the test has

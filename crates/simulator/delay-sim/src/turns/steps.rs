@@ -5,7 +5,7 @@ use crate::{
     history::races::{Touch, Use},
     machine::frames::{self, Call},
     real::driver,
-    wire::{Code, End, FILES, Fact, Kind, Rule, SOCKETS, Site},
+    wire::{Code, End, FILES, Fact, Kind, SOCKETS, Site},
 };
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -142,7 +142,7 @@ fn follow_site(sim: &mut Sim, kind: Kind, site: Site, address: usize) {
     if site.own == 0 || kind == Kind::Count {
         return;
     }
-    let is_log_line = || address != 0 && address == LOG_FILTER.load(Relaxed) && sim.scheduler.follows(Rule::LogFilters);
+    let is_log_line = || address != 0 && address == LOG_FILTER.load(Relaxed);
     if sim.devices.guards.follows_calls() && !is_log_line() {
         if site.own != sim.scheduler.me().site.own
             && let Some(stack) = frames::stack_hash()

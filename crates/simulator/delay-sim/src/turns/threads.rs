@@ -9,7 +9,7 @@ use crate::{
         gates::{self, Gate},
     },
     scheduler::{Wait, programs},
-    wire::{Kind, Rule, Site},
+    wire::{Kind, Site},
 };
 use libc::{c_void, pthread_t};
 use std::{ptr, sync::LazyLock};
@@ -73,11 +73,9 @@ pub(crate) fn update_thread(sim: &mut Sim, id: pthread_t, change: impl FnOnce(&m
     if let Pthread { process, is_detached: true, has_finished: true } = *thread {
         sim.threads.pthreads.remove(&id);
         sim.threads.names.remove(&id);
-        if sim.scheduler.follows(Rule::ThreadReuse) {
-            // SAFETY: the thread is finished, and its id is no longer valid.
-            let memory = unsafe { sim.threads.gates[&process].return_donor() };
-            sim.memory.forget(memory.unwrap_or_default());
-        }
+        // SAFETY: the thread is finished, and its id is no longer valid.
+        let memory = unsafe { sim.threads.gates[&process].return_donor() };
+        sim.memory.forget(memory.unwrap_or_default());
     }
     true
 }

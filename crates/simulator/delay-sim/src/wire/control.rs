@@ -33,8 +33,6 @@ named! {
         Settle = "settle",
         /// The answer is false if the name is taken.
         AddNode = "add node",
-        /// The answer is false if the execution replays a trace in which the closure of a node ran on the test's host.
-        RunsClosuresOnNodes = "runs closures on nodes",
         /// The answer is false if a node exists already.
         ShareLoopback = "share loopback",
         EnterNode = "enter node",

@@ -96,8 +96,6 @@ pub enum Pool {
     HasThreadHooks,
     /// The answer says whether the simulator wants to poll tasks on the calling thread, which tokio has started.
     MayLendThread,
-    /// The answer says whether a poll runs the runtime's hooks for parking and polling.
-    MayRunHooks,
     /// The program asks for the number of workers.
     IsCounted,
     /// The shutdown is about to drop the tasks.

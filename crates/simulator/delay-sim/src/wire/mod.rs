@@ -14,7 +14,6 @@ mod incident;
 mod library;
 mod memory;
 mod reply;
-pub mod revision;
 mod schedule;
 mod settings;
 mod stream;
@@ -32,9 +31,8 @@ pub use reply::{
     Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, ServerExchange, Taken, Totals,
     WITHIN_CALL,
 };
-pub use revision::{REVISION, Rule};
 pub use schedule::{Deviation, ForcedSelect, Label, Limits, Pace, Schedule, Visit, delay};
-pub use settings::{Explorer, Fault, Settings, Switch, parse_fault};
+pub use settings::{Explorer, Fault, REVISION, Settings, Switch, parse_fault};
 pub use stream::Stream;
 pub use timeline::{Act, Activity, Fate};
 

@@ -6,7 +6,6 @@ use super::{
     hash::mix_bytes,
     incident::{Draw, Incident, Injection},
     memory::Culprit,
-    revision::Rule,
     settings::{Settings, Switch},
 };
 use crate::{
@@ -182,7 +181,7 @@ impl Schedule {
     /// Whether its execution looks at no stack, except to tell panics apart. Such an execution can run in a build with inlining.
     pub fn needs_no_stacks(&self, limits: Limits) -> bool {
         // The measurement tells timers apart by their stacks.
-        self.is_light(limits) && self.draw != Some(Draw::Measure) && self.settings.follows(Rule::IncidentsWithoutStacks)
+        self.is_light(limits) && self.draw != Some(Draw::Measure)
     }
 
     /// Whether this random incident belongs to a group whose executions are identical until the test calls `explore_from_here`.

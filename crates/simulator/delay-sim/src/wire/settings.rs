@@ -1,11 +1,11 @@
 //! The settings of a schedule, whose text saved traces hold.
 
-use super::{
-    incident::Incident,
-    revision::{REVISION, Rule},
-};
+use super::incident::Incident;
 use crate::{scenario::Scenario, text::named};
 use std::{fmt, str::FromStr};
+
+/// The revision of the simulator that a new trace records. A trace that names no revision has the first.
+pub const REVISION: u32 = 7;
 
 named! {
     /// The order of ready tasks that costs no delay.
@@ -148,11 +148,6 @@ impl Settings {
             incident: None,
             real_binaries: Vec::new(),
         }
-    }
-
-    /// Whether `rule` applies. It does not to a trace that was saved before the rule was introduced.
-    pub fn follows(&self, rule: Rule) -> bool {
-        self.revision >= rule.since()
     }
 
     pub fn has(&self, switch: Switch) -> bool {

@@ -48,7 +48,7 @@ impl Crash {
     }
 
     /// The inodes that have changes, in the order of their first change.
-    pub(crate) fn changed_inodes(&self) -> Vec<Inode> {
+    fn changed_inodes(&self) -> Vec<Inode> {
         let mut seen = BTreeSet::new();
         self.changes.iter().flat_map(Change::cells).map(Cell::inode).filter(|inode| seen.insert(*inode)).collect()
     }
@@ -67,7 +67,7 @@ impl Crash {
     }
 
     /// The state that loses the changes of one file or directory.
-    pub(crate) fn losing(&self, inode: Inode) -> Lost {
+    fn losing(&self, inode: Inode) -> Lost {
         self.changes.iter().map(|change| change.cells().any(|cell| cell.inode() == inode)).collect()
     }
 

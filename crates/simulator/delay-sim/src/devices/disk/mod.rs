@@ -143,8 +143,6 @@ impl Image {
 pub(crate) struct Disk {
     block_bytes: u64,
     pub(crate) sector_bytes: u64,
-    /// In older traces, a sync of either directory makes a rename durable.
-    is_strict: bool,
     /// Oldest first.
     changes: Vec<Change>,
     /// The host whose changes no sync makes durable, because all of them are going to be undone.
@@ -157,14 +155,11 @@ pub(crate) struct Disk {
     pub(super) generation: u64,
 }
 
-impl Disk {
-    /// See [`crate::wire::Rule::StrictDisk`].
-    pub(crate) fn new(is_strict: bool) -> Self {
-        let sector_bytes = if is_strict { SECTOR_BYTES } else { BLOCK_BYTES };
+impl Default for Disk {
+    fn default() -> Self {
         Self {
             block_bytes: BLOCK_BYTES,
-            sector_bytes,
-            is_strict,
+            sector_bytes: SECTOR_BYTES,
             changes: Vec::new(),
             doomed_host: None,
             parents: BTreeMap::new(),
@@ -172,7 +167,9 @@ impl Disk {
             generation: 0,
         }
     }
+}
 
+impl Disk {
     pub(crate) fn is_clean(&self) -> bool {
         self.changes.is_empty()
     }
@@ -288,9 +285,7 @@ impl Disk {
 
     /// `fsync` or `fdatasync` of a file or a directory. That of a file does not sync its name, and only the new directory syncs a rename.
     pub(crate) fn sync(&mut self, inode: Inode) {
-        let is_strict = self.is_strict;
-        let old_names = |change: &Change| if is_strict { change.edits.len() - 1 } else { 0 };
-        self.commit(|change| change.cells().skip(old_names(change)).any(|cell| cell.inode() == inode));
+        self.commit(|change| change.cells().last().is_some_and(|cell| cell.inode() == inode));
     }
 
     /// Syncs the blocks with some `bytes` of `file`, and its length, as `msync` and a write with `O_SYNC` do.

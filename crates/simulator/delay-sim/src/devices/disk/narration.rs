@@ -3,7 +3,7 @@
 use super::{Call, Inode, crash::Crash};
 use crate::{
     scheduler::Scheduler,
-    wire::{Kind, Rule, Site},
+    wire::{Kind, Site},
 };
 use std::{collections::BTreeSet, mem};
 
@@ -49,7 +49,6 @@ impl Crash {
 
     /// Notes the changes that are `lost`, and the later ones that are kept. If none is lost, notes all.
     pub(crate) fn narrate_changes(&self, scheduler: &mut Scheduler, lost: &[bool]) {
-        let unit = if scheduler.follows(Rule::StrictDisk) { "sectors" } else { "blocks" };
         let fates = if scheduler.limits.is_narrated { self.fates(lost) } else { Vec::new() };
         for fate in &fates[fates.iter().position(|fate| !fate.is_kept()).unwrap_or(0)..] {
             let Fate { call, sectors, lost_sectors, metadata, lost_metadata, .. } = *fate;
@@ -57,8 +56,8 @@ impl Crash {
                 lost if fate.is_kept() || lost == (sectors, metadata) => String::new(),
                 (0, _) => "the new length from ".to_owned(),
                 (_, 0) if lost_sectors == sectors => "the data of ".to_owned(),
-                (_, 0) => format!("{lost_sectors} of {sectors} {unit} of "),
-                _ => format!("the new length and {lost_sectors} of {sectors} {unit} of "),
+                (_, 0) => format!("{lost_sectors} of {sectors} sectors of "),
+                _ => format!("the new length and {lost_sectors} of {sectors} sectors of "),
             };
             let stack = mem::replace(&mut scheduler.me().origin.stack, call.stack);
             if let Some(timeline) = scheduler.timeline().filter(|_| !fate.is_kept()) {

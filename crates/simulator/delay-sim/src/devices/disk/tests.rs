@@ -88,7 +88,7 @@ struct Both {
 
 impl Both {
     fn new() -> Self {
-        let disk = Disk { block_bytes: BLOCK as u64, sector_bytes: SECTOR as u64, ..Disk::new(true) };
+        let disk = Disk { block_bytes: BLOCK as u64, sector_bytes: SECTOR as u64, ..Disk::default() };
         Self { disk, tree: Tree::default(), journal: Vec::new() }
     }
 
@@ -265,7 +265,7 @@ fn a_lost_length_comes_early_among_many_writes() {
 
 #[test]
 fn a_crash_keeps_what_another_host_has_written() {
-    let mut disk = Disk::new(true);
+    let mut disk = Disk::default();
     let image = |byte| Image { length: 1, blocks: [(0, vec![byte])].into() };
     for (host, byte) in [(HOST, 1), (0, 2), (HOST, 3)] {
         disk.change_contents(Call { host, ..Call::default() }, (0, 0), &image(byte - 1), &image(byte));

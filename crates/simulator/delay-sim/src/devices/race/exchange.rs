@@ -5,7 +5,7 @@ use crate::{
     kernel::Kernel,
     scenario::{Call, Callable, Form, REQUESTS, Role, Source, Text},
     scheduler::Scheduler,
-    wire::{MILLISECOND, Rule},
+    wire::MILLISECOND,
 };
 use std::net::SocketAddr;
 
@@ -33,11 +33,8 @@ pub(super) struct Exchange {
     time: u64,
 }
 
-pub(super) fn name(scheduler: &Scheduler, request: Option<&Message>) -> Text {
-    Text(request.map_or_else(
-        String::new,
-        if scheduler.follows(Rule::RequestNames) { Message::name } else { Message::former_name },
-    ))
+pub(super) fn name(request: Option<&Message>) -> Text {
+    Text(request.map_or_default(Message::name))
 }
 
 /// Whether a `response` begins a stream of events, or another protocol.
@@ -74,7 +71,7 @@ impl Exchange {
             && if self.sockets.is_some() { only_reads || has_gone_on } else { only_reads && http::begins_write(bytes) }
     }
 
-    pub(super) fn callable(&self, scheduler: &Scheduler) -> Callable {
+    pub(super) fn callable(&self) -> Callable {
         let request = self.request();
         let role = match request.as_ref().filter(|it| it.is_writing()) {
             None if self.is_served && self.response().is_some_and(|it| it.is_complete && !is_open_ended(&it)) => {
@@ -85,7 +82,7 @@ impl Exchange {
             Some(it) if it.is_complete && !it.is_interactive() && self.is_served => Role::Call,
             Some(_) => Role::Unraced,
         };
-        let name = name(scheduler, request.as_ref());
+        let name = name(request.as_ref());
         let [source, response] =
             [request, self.response()].map(|it| Text::of_bytes(&it.map_or_else(Vec::new, |it| it.to_bytes())));
         Callable { race: REQUESTS, form: Form::Requests, role, caller: 0, name, source, response }

@@ -237,7 +237,7 @@ impl Race {
             return self.calls.iter().cloned().chain(self.traffic.outcome()).map(Reply::Call).collect();
         }
         let is_wanted = scheduler.limits.is_proving && scheduler.schedule.deviations.is_empty();
-        let all = is_wanted.then(|| self.callables.iter().cloned().chain(self.traffic.callables(scheduler)));
+        let all = is_wanted.then(|| self.callables.iter().cloned().chain(self.traffic.callables()));
         all.into_iter().flatten().map(Reply::Callable).collect()
     }
 }

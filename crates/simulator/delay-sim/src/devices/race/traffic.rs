@@ -19,7 +19,7 @@ use crate::{
     kernel::{Endpoint, Kernel},
     scenario::{Call, Callable, Part, REQUESTS, Source, Text},
     scheduler::Scheduler,
-    wire::{Rule, Switch},
+    wire::Switch,
     words::Substitution,
 };
 use std::{
@@ -72,7 +72,7 @@ impl Traffic {
     /// How the messages of this execution have differed from those of the default schedule so far.
     fn substitution(&self, scheduler: &Scheduler) -> Substitution {
         let mut substitution = Substitution::default();
-        for exchange in self.exchanges.iter().filter(|_| scheduler.follows(Rule::PresentValues)) {
+        for exchange in &self.exchanges {
             let (request, response) = exchange.index.map_or_default(|index| usual_exchange(scheduler, index));
             for (usual, present) in request.zip(exchange.request()).into_iter().chain(response.zip(exchange.response()))
             {
@@ -102,8 +102,8 @@ impl Traffic {
             && own().any(|it| self.servers.contains(&it))
     }
 
-    pub(super) fn callables(&self, scheduler: &Scheduler) -> impl Iterator<Item = Callable> {
-        self.exchanges.iter().filter(|it| it.index.is_some()).map(|it| it.callable(scheduler))
+    pub(super) fn callables(&self) -> impl Iterator<Item = Callable> {
+        self.exchanges.iter().filter(|it| it.index.is_some()).map(Exchange::callable)
     }
 
     /// The outcome of a race beside the calls of its scenario, in the order in which it has happened.
@@ -160,7 +160,6 @@ impl Race {
     fn is_own(&self, scheduler: &Scheduler, new: &Exchange, bytes: &[u8]) -> bool {
         match self.traffic.current() {
             _ if self.races_requests() && ![Stage::NotReached, Stage::Over].contains(&self.stage) => false,
-            open if !scheduler.follows(Rule::RequestSenders) => open.is_none(),
             Some(open) => !open.is_held && open.is_left_for(scheduler, new, bytes),
             None => !self.traffic.is_foreign(new.server),
         }
@@ -368,7 +367,7 @@ impl Race {
         for slot in 0..self.calls.len() {
             let request = self.traffic.held.get(&self.slot(slot).1).and_then(|it| Message::request(&it.bytes));
             let call = &mut self.calls[slot];
-            (call.source, call.name) = (Source::Request, exchange::name(scheduler, request.as_ref()));
+            (call.source, call.name) = (Source::Request, exchange::name(request.as_ref()));
             call.request = request.map_or_default(|it| it.to_text());
         }
         callers

@@ -25,8 +25,8 @@ use crate::{
     protocols::statements::{Data, Reader, Relations, Statement},
     scheduler::Scheduler,
     wire::{
-        Addresses, Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, Rule, ServerExchange, Site, Switch, delay, mix,
-        mix_bytes, revision,
+        Addresses, Fact, Fault, Kind, LATENESS, MILLISECOND, Relevance, ServerExchange, Site, Switch, delay, mix,
+        mix_bytes,
     },
 };
 use data::ServerData;
@@ -325,9 +325,7 @@ impl Servers {
     ) -> Option<Delivery> {
         let (steps, now, served) = (scheduler.steps, scheduler.clock.now(), self.served);
         kernel.as_it_is(scheduler).advance(now);
-        let divisor = if scheduler.follows(Rule::RequestTime) { 1 } else { revision::SHORT_HOLD_DIVISOR };
-        let (requests_max, steps_max) = (HOLD_REQUESTS_MAX / divisor, HOLD_STEPS_MAX / divisor);
-        self.holds.retain(|it| served - it.served < requests_max && steps - it.step < steps_max);
+        self.holds.retain(|it| served - it.served < HOLD_REQUESTS_MAX && steps - it.step < HOLD_STEPS_MAX);
         let requests = &*self;
         let has_ended = |(index, it): (usize, &Connection)| {
             !it.is_closed
@@ -410,7 +408,7 @@ impl Servers {
     ) {
         let Some(request) = request else { return };
         // A hold is a delay, and must not make a timeout expire.
-        if scheduler.follows(Rule::RequestTime) && self.holds.is_empty() {
+        if self.holds.is_empty() {
             scheduler.clock.pass(REQUEST_TIME);
         }
         if scheduler.finds_overlaps() {

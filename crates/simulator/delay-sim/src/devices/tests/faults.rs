@@ -6,7 +6,7 @@ use crate::{
         Devices,
         disk::{Call, Disk, Image},
         fault_points::Before,
-        hosts::{Hosts, NodeEnd},
+        hosts::{Hosts, NodeEnd, offer_partition},
     },
     history::BODY,
     kernel::address_of,
@@ -36,11 +36,11 @@ fn loopback_is_the_senders_host_and_only_nodes_have_other_addresses() {
 
 #[test]
 fn a_partition_cuts_one_pair_of_hosts_for_30_seconds() {
-    let (mut scheduler, Devices { mut hosts, mut kernel, .. }) = on_node("rr partition=1", &[("main", 1, 1)]);
+    let (mut scheduler, Devices { mut kernel, .. }) = on_node("rr partition=1", &[("main", 1, 1)]);
     for (milliseconds, is_cut) in [(0, true), (29_999, true), (30_001, false)] {
         scheduler.clock.jump_to(milliseconds * MILLISECOND);
         let cuts = [(1, 1), (1, 2), (2, 1), (0, 1)].map(|(from, to)| {
-            hosts.offer_partition(&mut scheduler, &mut kernel, from, to, line(1));
+            offer_partition(&mut scheduler, &mut kernel, from, to, line(1));
             kernel.now(&mut scheduler).cut_until(from, to).is_some()
         });
         assert_eq!(cuts, [false, is_cut, is_cut, false]);
@@ -89,7 +89,7 @@ fn a_node_does_not_crash_while_a_delayed_thread_may_hold_a_lock_or_after_its_wor
 #[test]
 fn a_crash_offers_lost_writes_only_before_a_sync_or_an_output() {
     let (mut scheduler, Devices { hosts, mut fault_points, .. }) = on_node("rr crash=1", &[]);
-    let (mut disk, image) = (Disk::new(true), |byte| Image { length: 1, blocks: [(0, vec![byte])].into() });
+    let (mut disk, image) = (Disk::default(), |byte| Image { length: 1, blocks: [(0, vec![byte])].into() });
     for file in [1, 2] {
         disk.change_contents(Call { host: 1, ..Call::default() }, (0, file), &image(1), &image(2));
     }
@@ -111,6 +111,6 @@ fn crashes_and_errors_come_where_the_schedule_says_while_their_budgets_last() {
         [(); 3].map(|()| fault_points.chooses_io_error(&mut scheduler, line(1), "write", 3)),
         [None, Some(1), None]
     );
-    let crash = |()| fault_points.chooses_crash(&mut scheduler, &hosts, &Disk::new(true), line(2), 2, Before::Output);
+    let crash = |()| fault_points.chooses_crash(&mut scheduler, &hosts, &Disk::default(), line(2), 2, Before::Output);
     assert_eq!([(); 2].map(crash), [Some(0), None]);
 }

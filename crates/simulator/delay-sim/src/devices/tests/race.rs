@@ -80,8 +80,7 @@ fn only_answered_writes_of_the_test_itself_can_race() {
 
 #[test]
 fn a_write_beside_a_long_poll_can_race_and_a_streamed_body_counts() {
-    let (mut scheduler, Devices { mut race, kernel, .. }) = start("rr race-requests", &[]);
-    scheduler.schedule.settings.revision = crate::wire::revision::REVISION;
+    let (scheduler, Devices { mut race, kernel, .. }) = start("rr race-requests", &[]);
     assert_eq!(
         [GET, POST].map(|it| race.begin_exchange(&scheduler, &kernel, None, it)),
         [Some((0, false)), Some((1, false))]

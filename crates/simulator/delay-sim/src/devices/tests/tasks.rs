@@ -138,16 +138,14 @@ fn a_panic_fails_the_test_if_the_body_goes_on_and_never_joins_the_task() {
 
 #[test]
 fn an_execution_ends_soon_after_a_panic_that_nobody_can_join() {
-    for (revision, settings, is_dropped, body_waits, ends) in [
-        (5, "rr", true, true, true),
-        (5, "rr", false, true, false),
-        (5, "rr", true, false, false),
-        (5, "rr no-task-panics", true, true, false),
-        (5, "rr all-task-panics", true, true, false),
-        (4, "rr", true, true, false),
+    for (settings, is_dropped, body_waits, ends) in [
+        ("rr", true, true, true),
+        ("rr", false, true, false),
+        ("rr", true, false, false),
+        ("rr no-task-panics", true, true, false),
+        ("rr all-task-panics", true, true, false),
     ] {
         let (mut scheduler, Devices { mut tasks, .. }) = start(settings, &[]);
-        scheduler.schedule.settings.revision = revision;
         scheduler.blocks_on();
         if body_waits {
             tasks.future_waits(&scheduler);
@@ -160,7 +158,7 @@ fn an_execution_ends_soon_after_a_panic_that_nobody_can_join() {
         }
         assert_eq!(tasks.overdue_panic(&scheduler), None);
         scheduler.steps += 100_000;
-        assert_eq!(tasks.overdue_panic(&scheduler).is_some(), ends, "{revision} {settings} {is_dropped} {body_waits}");
+        assert_eq!(tasks.overdue_panic(&scheduler).is_some(), ends, "{settings} {is_dropped} {body_waits}");
     }
 }
 

@@ -1,6 +1,6 @@
 //! How a connect gets its answer, or gives up.
 
-use super::{ANY, Answer, Connection, Due, Endpoint, IN, Object, SECOND, Socket, State, Stream, old_traces};
+use super::{ANY, Answer, Connection, Due, Endpoint, IN, Object, SECOND, Socket, State, Stream};
 
 /// The time from one SYN to the next, as in Linux 6.5 and later. After the last wait, at 131 s, the connect times out.
 const SYN_WAITS: [u64; 11] =
@@ -21,11 +21,10 @@ impl Connection<'_> {
         let answer = if is_cut { Answer::Silence } else { answer };
         let listener = self.kernel.receiver(true, from, to).filter(|_| answer == Answer::Usual);
         let has_room = |stream: &Stream| stream.queue.len() <= stream.backlog;
-        let waits: &[u64] = if self.kernel.has_old_rules { &old_traces::SYN_WAITS } else { &SYN_WAITS };
-        let (waited, user_timeout) = (waits[..tries].iter().sum::<u64>(), self.me().user_timeout());
-        let patience = user_timeout.filter(|_| !self.kernel.has_old_rules).unwrap_or(u64::MAX);
+        let waited = SYN_WAITS[..tries].iter().sum::<u64>();
+        let patience = self.me().user_timeout().unwrap_or(u64::MAX);
         match listener {
-            _ if tries == waits.len() || waited >= patience => self.fail(libc::ETIMEDOUT),
+            _ if tries == SYN_WAITS.len() || waited >= patience => self.fail(libc::ETIMEDOUT),
             _ if is_cut && self.kernel.links.reports_unreachable && waited >= ARP_TIMEOUT => {
                 self.fail(libc::EHOSTUNREACH);
             }
@@ -33,9 +32,8 @@ impl Connection<'_> {
             None if answer != Answer::Silence => self.fail(libc::ECONNREFUSED),
             _ => {
                 self.kernel.record_failure(self.socket, libc::EINPROGRESS);
-                self.kernel
-                    .agenda
-                    .insert((self.kernel.now + waits[tries].min(patience - waited), Due::Syn(self.socket, tries + 1)));
+                let due = self.kernel.now + SYN_WAITS[tries].min(patience - waited);
+                self.kernel.agenda.insert((due, Due::Syn(self.socket, tries + 1)));
             }
         }
     }

@@ -2,7 +2,6 @@
 
 mod buffers;
 mod handshake;
-mod old_traces;
 mod retransmission;
 mod segments;
 #[cfg(test)]
@@ -10,7 +9,7 @@ mod tests;
 
 use super::{
     ANY, Due, HUP, IN, Kernel, OUT, Object, Socket,
-    links::{Link, Segment, UNTIL_LIFTED},
+    links::{Link, Segment},
     ports::Endpoint,
 };
 use crate::wire::Fate;
@@ -72,8 +71,6 @@ pub(crate) struct Stream {
     timer: Option<Timer>,
     /// The connection was aborted at this end, or its host has lost power. Any packet for it is answered with a reset.
     is_forgotten: bool,
-    /// Only for old traces: until when a cut holds back the acknowledgement of what was sent.
-    unacknowledged_until: u64,
     /// Of a listener: the connections that wait for `accept`.
     queue: VecDeque<usize>,
     backlog: usize,
@@ -218,7 +215,7 @@ impl Kernel {
         self.sockets[socket].options.insert(option, value);
         let is_keepalive =
             matches!(option, (libc::SOL_SOCKET, libc::SO_KEEPALIVE) | (libc::IPPROTO_TCP, libc::TCP_KEEPIDLE));
-        if is_keepalive && !self.has_old_rules && self.sockets[socket].is(State::Connected) {
+        if is_keepalive && self.sockets[socket].is(State::Connected) {
             self.advance(now);
             self.connection(socket).reconfigure_keepalive();
         }
@@ -264,13 +261,9 @@ impl Kernel {
                 continue;
             }
             if stream.state == State::Connected || !stream.held.is_empty() || !stream.unsent.is_empty() {
-                stream.is_forgotten = true;
                 let (held, mut connection) = (mem::take(&mut stream.held), self.connection(socket));
                 connection.forget();
                 connection.discard(&held);
-                if connection.kernel.has_old_rules {
-                    connection.peer().old_notice_power_cut();
-                }
             } else if *is_inherited {
                 // The listener stays open, but its backlog is lost.
                 for waiting in mem::take(&mut stream.queue) {
@@ -306,9 +299,7 @@ impl Kernel {
         self.agenda.retain(|(_, due)| !matches!(due, Due::Syn(asking, _) if *asking == socket));
         for waiting in mem::take(self.stream(socket)).queue {
             self.unbind(waiting);
-            if self.has_old_rules {
-                self.reset(waiting);
-            } else if self.sockets[waiting].is(State::Connected) {
+            if self.sockets[waiting].is(State::Connected) {
                 self.connection(waiting).abort();
             }
         }
@@ -373,15 +364,12 @@ impl Kernel {
     /// Sends what was held back on the connections for which the barrier of a link `is_lifted`.
     pub(super) fn resume_streams(&mut self, is_lifted: impl Fn(Link) -> bool) {
         for socket in 0..self.sockets.len() {
-            let is_waiting = |it: &Stream| !it.held.is_empty() || it.unacknowledged_until == UNTIL_LIFTED;
-            if self.sockets[socket].stream.as_ref().is_some_and(is_waiting)
+            if self.sockets[socket].stream.as_ref().is_some_and(|it| !it.held.is_empty())
                 && let (here, there) = self.connection(socket).hosts()
                 && (is_lifted((here, there)) || is_lifted((there, here)))
+                && self.agenda.iter().all(|(_, due)| *due != Due::Release(socket))
             {
-                self.stream(socket).unacknowledged_until = 0;
-                if self.agenda.iter().all(|(_, due)| *due != Due::Release(socket)) {
-                    self.connection(socket).flush();
-                }
+                self.connection(socket).flush();
             }
         }
     }

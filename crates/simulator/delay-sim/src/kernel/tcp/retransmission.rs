@@ -48,15 +48,15 @@ struct Backoff {
 }
 
 /// The keepalive options of a socket. Times are nanoseconds.
-pub(super) struct KeepaliveOptions {
-    pub(super) idle: u64,
-    pub(super) interval: u64,
-    pub(super) probes: u64,
+struct KeepaliveOptions {
+    idle: u64,
+    interval: u64,
+    probes: u64,
 }
 
 impl KeepaliveOptions {
     /// Returns `None` if keepalive is off.
-    pub(super) fn of(socket: &Socket) -> Option<Self> {
+    fn of(socket: &Socket) -> Option<Self> {
         let option = |name, default| socket.tcp_option(name).unwrap_or(default);
         (socket.option(libc::SOL_SOCKET, libc::SO_KEEPALIVE, 0) != 0).then(|| Self {
             idle: option(libc::TCP_KEEPIDLE, 7_200) * SECOND,
@@ -237,10 +237,7 @@ impl Connection<'_> {
 
     /// Starts the timer with which a quiet connection notices that its link is cut, or that its peer is gone.
     pub(in crate::kernel) fn watch_peer(&mut self) {
-        if self.kernel.has_old_rules
-            || !self.me().is(State::Connected)
-            || !(self.loses_outgoing() || self.loses_incoming() || self.is_peer_gone())
-        {
+        if !self.me().is(State::Connected) || !(self.loses_outgoing() || self.loses_incoming() || self.is_peer_gone()) {
             return;
         }
         if Buffers::of(self.kernel, self.socket).waits_for_window() {

@@ -15,15 +15,12 @@ impl Connection<'_> {
     pub(super) fn transmit(&mut self, segment: Segment, release: u64) {
         let is_reset = matches!(segment, Segment::Reset);
         // TCP never sends a reset twice.
-        if is_reset && !self.kernel.has_old_rules && self.loses_outgoing() {
+        if is_reset && self.loses_outgoing() {
             return;
         }
-        let is_stalled = !is_reset && !self.kernel.has_old_rules && self.is_stalled();
-        let (link, mut release) = (self.hosts(), release);
+        let is_stalled = !is_reset && self.is_stalled();
+        let link = self.hosts();
         let is_blocked = self.kernel.links.held_until(link, self.kernel.now).is_some();
-        if self.kernel.has_old_rules && !is_blocked {
-            release = release.max(self.old_wait_for_acknowledgement().unwrap_or(0));
-        }
         let (is_late, stream) = (release > self.kernel.now, self.stream());
         stream.pending_bytes += segment.length();
         let (is_held, other) = (is_stalled || is_blocked || is_late || !stream.held.is_empty(), stream.other);
@@ -78,7 +75,7 @@ impl Connection<'_> {
         // The sender may have been disconnected for a new attempt while the segment was on its way.
         if matches!(self.stream().state, State::Connected | State::Done) {
             self.peer().arrive(segment);
-            if needs_acknowledgement && !self.kernel.has_old_rules {
+            if needs_acknowledgement {
                 self.acknowledge();
             }
         }
@@ -113,7 +110,7 @@ impl Connection<'_> {
 
     pub(super) fn answer_with_reset(&mut self) {
         let link = self.hosts();
-        if self.kernel.links.barrier(link).is_some() || !self.kernel.has_old_rules && self.loses_outgoing() {
+        if self.kernel.links.barrier(link).is_some() || self.loses_outgoing() {
             self.transmit(Segment::Reset, 0);
         } else {
             self.launch_segment(Segment::Reset);
@@ -147,8 +144,8 @@ impl Connection<'_> {
     /// Ends the connection at this end, without telling the peer. The segments that wait for a retransmission are lost.
     pub(super) fn forget(&mut self) {
         self.stop_timer();
-        let (has_old_rules, stream) = (self.kernel.has_old_rules, self.stream());
-        (stream.state, stream.is_forgotten) = (State::Done, stream.is_forgotten || !has_old_rules);
+        let stream = self.stream();
+        (stream.state, stream.is_forgotten) = (State::Done, true);
         let unsent = mem::take(&mut stream.unsent);
         self.discard(&unsent);
     }

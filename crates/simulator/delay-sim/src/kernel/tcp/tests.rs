@@ -350,45 +350,6 @@ fn a_node_inherits_a_listener_with_its_connections_and_loses_those_in_a_power_cu
 }
 
 #[test]
-fn in_an_old_trace_a_cut_holds_back_its_direction_and_all_but_one_segment_of_the_other() {
-    let (mut kernel, client, server) = remote_connection();
-    kernel.has_old_rules = true;
-    kernel.cut((1, 0), 30 * SECOND);
-    for (socket, bytes) in [(client, b"a"), (server, b"x"), (client, b"b"), (server, b"y")] {
-        kernel.send_bytes(socket, bytes, 0).unwrap();
-    }
-    kernel.advance(30 * SECOND - 1);
-    assert_eq!([server, client].map(|socket| read(&mut kernel, socket)), [Err(libc::EAGAIN), Ok(b"x".to_vec())]);
-    kernel.advance(30 * SECOND);
-    kernel.send_bytes(server, b"z", 0).unwrap();
-    assert_eq!([server, client].map(|socket| read(&mut kernel, socket).unwrap()), [b"ab", b"yz"]);
-}
-
-#[test]
-fn in_an_old_trace_a_close_and_a_reset_wait_for_the_heal() {
-    let (mut kernel, client, server) = remote_connection();
-    kernel.has_old_rules = true;
-    kernel.cut((1, 0), 30 * SECOND);
-    kernel.close(client.try_into().unwrap());
-    assert_eq!([(); 2].map(|()| kernel.send_bytes(server, b"x", 0)), [Ok(1); 2]);
-    assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
-    kernel.advance(30 * SECOND);
-    assert_eq!(read(&mut kernel, server), Ok(Vec::new()));
-}
-
-#[test]
-fn in_an_old_trace_bytes_that_a_partition_releases_wait_for_a_later_cut() {
-    let (mut kernel, client, server) = remote_connection();
-    kernel.has_old_rules = true;
-    kernel.send_bytes(client, b"held", 30 * SECOND).unwrap();
-    kernel.cut((1, 0), 40 * SECOND);
-    kernel.advance(30 * SECOND);
-    assert_eq!(read(&mut kernel, server), Err(libc::EAGAIN));
-    kernel.advance(40 * SECOND);
-    assert_eq!(read(&mut kernel, server).unwrap(), b"held");
-}
-
-#[test]
 fn late_bytes_hold_back_the_close_behind_them() {
     let (mut kernel, client, server) = connection();
     kernel.send_bytes(client, b"held", 30 * SECOND).unwrap();

@@ -3,18 +3,18 @@
 use super::{
     Files,
     inodes::descriptor_path,
-    restore::{check_inode, renew_inode, restore},
+    restore::{renew_inode, restore},
 };
 use crate::{
     devices::{
-        disk::{BLOCK_BYTES, Cell, Inode, Value, crash::Crash},
+        disk::{Cell, Inode, Value, crash::Crash},
         fault_points::{Before, FaultPoints, STATES_MAX, learn_crash_states},
         kernel::KernelDevice,
     },
     machine::frames,
     real::descriptor::regular_file,
     scheduler::Scheduler,
-    wire::{Fact, Kind, Rule, Site, revision},
+    wire::{Fact, Kind, Site},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -127,16 +127,12 @@ impl Files {
 
     /// The files on which `host` has used `F_SETLK`. Such locks belong to the process, so a library such as SQLite lists them in a
     /// static, by inode. That list survives the crash, and the files get new inodes to escape it.
-    pub(crate) fn files_with_process_locks(
-        scheduler: &Scheduler,
-        kernel: &mut KernelDevice,
-        host: usize,
-    ) -> BTreeSet<(Inode, PathBuf)> {
+    pub(crate) fn files_with_process_locks(kernel: &mut KernelDevice, host: usize) -> BTreeSet<(Inode, PathBuf)> {
         let descriptors =
             kernel.table().iter_mut().filter_map(|(fd, it)| it.process_locker.take_if(|it| *it == host).map(|_| fd));
         let descriptors: Vec<i32> = descriptors.collect();
         // No later file may get the number of such an inode, even if the crash or the node removes this file.
-        for fd in descriptors.iter().filter(|_| scheduler.follows(Rule::NodeProcesses)) {
+        for fd in &descriptors {
             std::mem::forget(File::options().read(true).custom_flags(libc::O_PATH).open(descriptor_path(*fd)));
         }
         descriptors
@@ -151,24 +147,6 @@ impl Files {
         let dirty = self.disk.take_dirty_sectors(host, file);
         dirty.narrate_changes(scheduler, &dirty.losing_all());
         self.restore(&reverted(&dirty, &dirty.losing_all()))
-    }
-
-    /// The crash of a trace without [`Rule::PowerCuts`].
-    pub(crate) fn revert_whole_files(&mut self, scheduler: &mut Scheduler, crash: &Crash) -> io::Result<()> {
-        for inode in crash.changed_inodes() {
-            let outcome = scheduler.choose(frames::site(), &revision::WHOLE_FILE_OUTCOMES);
-            let reverted = crash.reverted(&crash.losing(inode));
-            let synced_length = match reverted.last() {
-                Some((Cell::Length(_), Value::Length(length))) => Some(*length),
-                _ => None,
-            };
-            let inodes = &mut self.inodes;
-            check_inode(inodes, inode)?;
-            revision::crash_whole_file(&inodes.path(inode), outcome, synced_length, || {
-                restore(inodes, &reverted, BLOCK_BYTES)
-            })?;
-        }
-        Ok(())
     }
 
     /// Undoes all that was written since a deferred crash, and gives the files the state that the crash has chosen.

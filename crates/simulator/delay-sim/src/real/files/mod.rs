@@ -28,7 +28,7 @@ use crate::{
     },
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Act, Activity, Addresses, FILES, Fact, Fault, Rule, ServerExchange, Settings, mix},
+    wire::{Act, Activity, Addresses, FILES, Fact, Fault, ServerExchange, mix},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
@@ -76,6 +76,7 @@ pub(crate) enum Change<'a> {
 }
 
 /// The real files of an execution, and what a crash would do to them.
+#[derive(Default)]
 pub(crate) struct Files {
     pub(crate) disk: Disk,
     pub(crate) locks: Locks,
@@ -167,12 +168,6 @@ pub(crate) fn narrate_sync(scheduler: &mut Scheduler, path: Option<&Path>) {
 }
 
 impl Files {
-    pub(crate) fn new(settings: &Settings) -> Self {
-        let (locks, inodes, mappings, obstacles, full, deferred_crash) = Default::default();
-        let disk = Disk::new(settings.follows(Rule::StrictDisk));
-        Self { disk, locks, inodes, mappings, obstacles, full, deferred_crash }
-    }
-
     /// A real node would have its own limit on descriptors.
     pub(crate) fn make_room_for_node(&mut self) {
         self.inodes.raise_limit_once();
@@ -292,7 +287,7 @@ impl Files {
                 let written: Vec<u8> = bytes.take(length.min(BYTES_KEPT)).map(|at| after.byte(at)).collect();
                 (write.source, write.length, write.bytes) = (start as usize, length, Text::of_bytes(&written));
             }
-            let is_node = scheduler.follows(Rule::NodeProcesses) && !scheduler.workloads.is_in_test_process(call.host);
+            let is_node = !scheduler.workloads.is_in_test_process(call.host);
             if is_node && self.disk.note_writer(call.host, file) && !scheduler.facts.has(Fact::NodesShareFile) {
                 scheduler.facts.learn(Fact::NodesShareFile, &shown(path));
             }
@@ -315,7 +310,7 @@ impl Files {
         call: impl FnOnce() -> i32,
     ) -> i32 {
         let host = scheduler.disk_host();
-        if host == 0 && self.disk.is_clean() || !scheduler.follows(Rule::PowerCuts) {
+        if host == 0 && self.disk.is_clean() {
             return call();
         }
         self.release_inodes();
@@ -350,9 +345,7 @@ impl Files {
                 ]
             });
             narrate_change(scheduler, &mut call, Act::Change, || format!("{} {}", wording.verb, names()));
-            if scheduler.follows(Rule::NodeProcesses) {
-                self.disk.note_names(host, &edits);
-            }
+            self.disk.note_names(host, &edits);
             self.disk.change_names(call, edits);
         }
         if host == 0 {
@@ -412,9 +405,6 @@ impl Files {
             if is_new {
                 self.inodes.remember_empty(file);
             }
-            if flags & libc::O_TRUNC != 0 && !scheduler.follows(Rule::PowerCuts) {
-                self.disk.sync(file);
-            }
         }
         fd
     }
@@ -433,7 +423,7 @@ fn add_opened(scheduler: &mut Scheduler, kernel: &mut KernelDevice, fd: i32, fla
 
 /// The running host has opened `fd`, or made it as a copy. If that is a file, a crash of the host closes it.
 pub(crate) fn own_file(scheduler: &mut Scheduler, kernel: &mut KernelDevice, fd: i32) {
-    if scheduler.me().host != 0 && scheduler.follows(Rule::PowerCuts) && regular_file(kernel, fd).is_some() {
+    if scheduler.me().host != 0 && regular_file(kernel, fd).is_some() {
         kernel.table().entry(fd).into_iter().for_each(|it| it.owner = Some(scheduler.me().host));
     }
 }

@@ -55,7 +55,7 @@ pub(crate) fn restore(inodes: &mut Inodes, cells: &[(&Cell, &Value)], sector_byt
 }
 
 /// Fails if `inode` is now one of the user's files.
-pub(super) fn check_inode(inodes: &Inodes, inode: Inode) -> io::Result<()> {
+fn check_inode(inodes: &Inodes, inode: Inode) -> io::Result<()> {
     let has_no_name = || inodes.status(inode).is_ok_and(|status| status.links == 0);
     let path = guard::exempt(|| fs::read_link(inodes.path(inode)))?;
     guard::check_damage(&path).or_else(|error| if has_no_name() { Ok(()) } else { Err(error) })

@@ -115,11 +115,6 @@ pub(crate) fn visible(real: PathBuf) -> PathBuf {
     }
 }
 
-/// Whether the test may change `path` without the guard.
-pub(crate) fn is_temporary(path: &CStr) -> bool {
-    judge().is_none_or(|judge| exempt(|| judge.is_temporary(path.to_bytes())))
-}
-
 /// Fails unless the simulator may change the file at a canonical `real` path.
 pub(crate) fn check_damage(real: &Path) -> io::Result<()> {
     let Some(judge) = judge().filter(|judge| !exempt(|| judge.may_damage(real))) else { return Ok(()) };

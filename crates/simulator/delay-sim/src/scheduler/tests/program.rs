@@ -6,7 +6,7 @@ use crate::{
         races::{Touch, Use},
     },
     scheduler::{Scheduler, Wait},
-    wire::{Deviation, Kind, Label, Limits, REVISION, Schedule, Site},
+    wire::{Deviation, Kind, Label, Limits, Schedule, Site},
 };
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ pub(crate) fn schedule(settings: &str, deviations: &[(&str, u32, u32)]) -> Sched
         nth,
         alternative,
     });
-    Schedule::new(format!("tokio {settings} revision={REVISION}").parse().unwrap(), 0, deviations.collect())
+    Schedule::new(format!("tokio {settings}").parse().unwrap(), 0, deviations.collect())
 }
 
 /// A scheduler whose log is open, and on which `main` has its first turn.
