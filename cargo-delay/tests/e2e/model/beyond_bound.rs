@@ -34,7 +34,8 @@ fn flags_and_keys_deny_the_risk_or_turn_it_off() {
     PROJECT.delay(&["test", "denied"]).ends_with(100).says(&["FAIL", "it is denied by"]);
     PROJECT.delay(&["test", "denied", "--without=beyond-bound"]).ends_with(0).does_not_say(TITLE);
     PROJECT.delay(&["test", "accepted", "--deny=beyond-bound"]).ends_with(0).does_not_say(TITLE);
-    PROJECT.delay(&["test", "warned", "--deny=risks"]).ends_with(2).says(&["except for the kind beyond-bound"]);
+    PROJECT.delay(&["test", "warned", "--deny=risks"]).ends_with(100).says(&["FAIL"]);
+    PROJECT.delay(&["test", "warned", "--deny=flavor"]).ends_with(2).says(&["except for beyond-bound and risks"]);
     PROJECT.delay(&["test", "expected"]).ends_with(0).says(&["XFAIL", TITLE]);
 }
 

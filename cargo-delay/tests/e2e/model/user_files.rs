@@ -1,9 +1,13 @@
 //! A `#[delay_test]` cannot change the user's files, with or without the command. These tests need a kernel with Landlock.
 
 use crate::support::project::Project;
-use std::fs;
+use std::{fs, sync::Mutex};
 
 const REMEDY: [&str; 3] = ["delay may have refused this call", ".config/delay.toml", "disposable-paths = "];
+
+/// The packages share a target directory, in which the last test that ends removes the placeholders of all. So the tests that
+/// look for their placeholders take turns.
+static PLACEHOLDERS: Mutex<()> = Mutex::new(());
 
 /// A package with a file of the user's, and with disposable paths for one test.
 fn project(name: &str) -> Project {
@@ -33,9 +37,13 @@ fn assert_intact(project: &Project) {
 
 #[test]
 fn cargo_test_confines_the_bodies_of_delay_tests_and_nothing_else() {
+    let _turn = PLACEHOLDERS.lock();
+    // The usual temporary directory would be protected if this checkout lay in it.
+    let temporary = tempfile::tempdir().unwrap();
     for threads in ["--test-threads=1", "--test-threads=8"] {
         let project = project("confined");
-        let variables = [("DELAY_JOBS", "2"), ("INSTA_UPDATE", "always")];
+        let variables =
+            [("DELAY_JOBS", "2"), ("INSTA_UPDATE", "always"), ("TMPDIR", temporary.path().to_str().unwrap())];
         let text = project.cargo_test(&variables, &["--test=user-files", "--", threads]).ends_with(101).stdout;
         assert!(text.contains("6 passed; 3 failed"), "{text}");
         assert_eq!(REMEDY.map(|part| text.matches(part).count()), [3; 3], "{text}");
@@ -49,6 +57,7 @@ fn cargo_test_confines_the_bodies_of_delay_tests_and_nothing_else() {
 
 #[test]
 fn the_command_confines_searches_replays_and_pins_and_saves_its_own_files() {
+    let _turn = PLACEHOLDERS.lock();
     let project = project("commanded");
     let saved = project.path("saved");
     project.delay(&["test", "--skip=refused", "--checkpoint", saved.to_str().unwrap()]).ends_with(0);

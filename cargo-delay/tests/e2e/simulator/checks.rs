@@ -103,7 +103,7 @@ fn each_check_finds_its_bug_or_says_why_it_has_not_looked() {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
     let project = package("checks", &source, "mod checks;");
     project.write("src/checks.rs", include_str!("../../unchanged/checks.rs"));
-    let all = "--race-requests --deny slow-tasks,cancellation,yields";
+    let all = "--race-requests";
     let words = &format!("{all} --samples 300");
     expect(&run(&project, words, |_| ()), &CHECKS, None);
     expect(&run(&project, words, |it| _ = it.env("AFTER_A_CHILD", "1")), &CHECKS, None);

@@ -20,10 +20,11 @@ fn broken_links_are_those_of_linux() {
 }
 
 #[test]
-fn a_partition_in_an_older_trace_keeps_its_meaning() {
+fn an_old_pin_that_the_present_network_passes_is_not_called_fixed() {
     let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/traces/instant-heal.trace");
-    SERVICE.delay(&["replay", trace]).ends_with(0).says(&["as recorded: panic in main: no backoff"]);
-    explore("30", "waits_for_its_backoff --without risks").ends_with(0).says(&["1 passed"]);
+    SERVICE.delay(&["replay", trace]).ends_with(100).says(&["DIFFERS", "an earlier release has saved this trace"]);
+    SERVICE.delay(&["pin", trace]).ends_with(0);
+    explore("30", "waits_for_its_backoff --without risks").ends_with(0).says(&["1 pin passes"]).does_not_say("fixed");
 }
 
 #[test]
@@ -60,7 +61,7 @@ fn random_incidents_have_each_kind_of_outage() {
 
 #[test]
 fn an_outage_is_a_risk_until_the_test_states_its_limits() {
-    explore("100", "clusters::risky::downtime --deny risks").ends_with(0).says(&[
+    explore("100", "clusters::risky::downtime").ends_with(0).says(&[
         "RISK",
         " among ",
         " schedules)",
@@ -118,8 +119,7 @@ fn the_count_of_faults_is_what_the_program_has_seen() {
 fn the_incident_that_a_sample_reports_repeats_the_sample() {
     let mut simulator = Simulator::start_matching(&SERVICE, "clients_reach_both_groups");
     let mut run = |incident: &str, seed, draw| {
-        let settings =
-            format!("tokio prr as-written crash=2 drop=1 pause=1 partial-partition=1 revision=6 incident={incident}");
+        let settings = format!("tokio prr as-written crash=2 drop=1 pause=1 partial-partition=1 incident={incident}");
         let schedule = Schedule { draw, ..Schedule::new(settings.parse().unwrap(), seed, Vec::new()) };
         let mut replies = simulator.run(&schedule, Budget::default().limits(Duration::MAX));
         replies.retain(|it| matches!(it, Reply::Totals(_) | Reply::Fact(Fact::Incident | Fact::Scale, _)));

@@ -54,10 +54,11 @@ fn a_power_cut_is_reported_with_what_it_has_lost() {
 }
 
 #[test]
-fn a_crash_in_an_older_trace_keeps_its_meaning() {
+fn an_old_pin_whose_crash_the_disk_no_longer_allows_is_dormant() {
     let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/traces/half-a-write.trace");
-    SERVICE.delay(&["replay", trace]).ends_with(0).says(&["as recorded: panic in main: half a write is left"]);
-    explore("100", "half_a_write").ends_with(0);
+    SERVICE.delay_alone(&["show", trace, "--format=text"]).ends_with(0).says(&["keeps half of the unsynced end"]);
+    SERVICE.delay(&["pin", trace]).ends_with(0).says(&["it is dormant"]);
+    explore("100", "half_a_write --strict").ends_with(0).says(&["is dormant"]).does_not_say("fixed:");
 }
 
 #[test]

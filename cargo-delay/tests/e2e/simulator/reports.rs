@@ -109,7 +109,7 @@ fn a_dependency_with_the_name_of_the_target_is_not_the_users_code() {
 }
 
 #[test]
-fn a_pin_in_the_words_of_an_earlier_release_has_not_changed() {
+fn an_old_pin_is_migrated_in_memory_and_is_never_fixed_or_pruned() {
     let project = Project::without_delay(
         "worded",
         "#[test] fn fails() { assert!(std::thread::spawn(|| false).join().unwrap()) }",
@@ -124,6 +124,25 @@ fn a_pin_in_the_words_of_an_earlier_release_has_not_changed() {
     assert!(text.contains(&revision) && text.contains("spawns thread 1"), "{text}");
     fs::write(&pin, text.replace("spawns thread 1", "starts a thread")).unwrap();
     project.delay(&["pin", "--check"]).ends_with(100).says(&["it fails again, with other steps"]);
-    fs::write(&pin, text.replace("spawns thread 1", "starts a thread").replace(&revision, "")).unwrap();
-    project.delay(&["pin", "--check"]).ends_with(0);
+    let old = text.replace("spawns thread 1", "starts a thread").replace(&revision, " revision=7");
+    fs::write(&pin, &old).unwrap();
+    project.delay(&["pin", "--check"]).ends_with(0).says(&["it fails again, as recorded"]);
+    project.delay(&["test"]).ends_with(100);
+    assert_eq!(fs::read_to_string(&pin).unwrap(), old);
+    project.delay(&["pin", "--update"]).ends_with(0).says(&["in the form of this release"]);
+    assert_eq!(fs::read_to_string(&pin).unwrap(), text);
+
+    // The function of this delay does not exist, and nor does anything else that the pin has recorded.
+    let lost = |text: &str| text.replace("schedule:\n", "schedule:\n  delay 1 @ step 9: thread 7, at gone in gone.1\n");
+    let lost = |text: &str| lost(text).replace("delays: 0", "delays: 1");
+    fs::write(&pin, lost(&text)).unwrap();
+    project
+        .delay(&["replay", pin.to_str().unwrap()])
+        .ends_with(0)
+        .says(&["as recorded", "the steps of the trace have moved"]);
+    project.write("src/lib.rs", "#[test] fn fails() {}");
+    project.delay(&["pin", "--check"]).ends_with(100).says(&["Stale"]);
+    fs::write(&pin, lost(&old)).unwrap();
+    project.delay(&["pin", "--prune"]).ends_with(0).says(&["Dormant"]);
+    assert_eq!(fs::read_to_string(&pin).unwrap(), lost(&old));
 }

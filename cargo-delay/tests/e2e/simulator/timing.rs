@@ -23,7 +23,7 @@ fn a_slow_task_is_a_risk_with_its_least_lateness() {
     explore(&TIMED, "slow:: --deny slow-tasks").ends_with(100).says(&["is 5 s late", "8 failed"]);
     explore(&TIMED, "thirty --deny flavor").ends_with(0).says(&["RISK", "thread 1 is 30 ms late", "risk `slow-tasks`"]);
     explore(&TIMED, "thirty --deny risks").ends_with(100);
-    for off in ["--without slow-tasks", "--time ordered", "--tokio"] {
+    for off in ["--without slow-tasks", "--time ordered"] {
         explore(&TIMED, &format!("thirty {off}")).ends_with(0).does_not_say("RISK");
     }
     let trace = Project::trace("timed", "timed__timing__slow__a_lost_wake_up_within_a_guard");
@@ -65,7 +65,7 @@ fn a_forced_yield_is_a_risk() {
     explore(&TIMED, "joined_futures").ends_with(0).says(&["RISK"]);
     let trace = Project::trace("timed", "timed__timing__busy__joined_futures_lose_an_update");
     TIMED.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded"]);
-    for off in ["--without yields", "--tokio"] {
+    for off in ["--without yields", "--without risks"] {
         explore(&TIMED, &format!("busy:: {off}")).ends_with(0).does_not_say("RISK");
     }
 }

@@ -1,4 +1,4 @@
-//! `--tokio` and `delay-tokio` on the tests in `tests/unchanged`. Searches are bounded by samples, so the machine's speed does not matter.
+//! Explores the tokio tests in `tests/unchanged`. Searches are bounded by samples, so the machine's speed does not matter.
 
 use crate::support::{
     project::Project,
@@ -148,7 +148,7 @@ fn hash_orders_and_clocks_replay() {
 #[test]
 fn a_package_without_delay_keeps_its_files_and_can_pin() {
     let project = package("stranger", "version = '1'", "mod bugs;");
-    let (lockfile, test) = (project.read("Cargo.lock"), ["test", "--tokio", "--samples", "2000", "atomic"]);
+    let (lockfile, test) = (project.read("Cargo.lock"), ["test", "--deny=risks", "--samples", "2000", "atomic"]);
     project.delay(&["test", "--samples", "200", "atomic"]).ends_with(0).says(&["RISK"]);
     project.delay(&test).ends_with(100);
     assert_eq!(project.read("Cargo.lock"), lockfile);

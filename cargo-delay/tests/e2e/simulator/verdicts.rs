@@ -77,7 +77,9 @@ fn a_risk_fails_the_run_only_if_it_is_denied() {
         "4 tests run: 0 passed, 4 with a risk",
     ]);
     explore_in(&GATE, "--samples 200 risks:: --deny short-io").ends_with(100).says(&["3 with a risk, 1 failed"]);
-    explore_in(&GATE, "--samples 200 risks:: --tokio --without flavor").ends_with(100).says(&["1 passed", "3 failed"]);
+    explore_in(&GATE, "--samples 200 risks:: --deny risks --without flavor")
+        .ends_with(100)
+        .says(&["1 passed", "3 failed"]);
     explore_in(&GATE, "--samples 20 risks:: --deny risks --without risks").ends_with(0).says(&["4 passed"]);
 }
 

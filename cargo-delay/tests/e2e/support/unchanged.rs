@@ -3,7 +3,7 @@
 use super::project::{Outcome, Project};
 use std::{fs, sync::LazyLock};
 
-/// Depends on `delay-tokio`, so it needs no flag.
+/// Depends on `delay-tokio`, so it needs no flag. Its settings deny the risks of the main searches.
 pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
     let modules = "mod bugs; mod clusters; mod conditions; mod correct; mod disk; mod flakes; mod guide; mod histories; mod links; \
@@ -22,7 +22,8 @@ pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let chapter = include_str!("../../../../docs/guide/storage.md");
     let example = chapter.split("```").nth(1).unwrap().split_once('\n').unwrap().1;
     project.write("src/guide.rs", &example.replace("delay_testkit::", "tokio::delay::"));
-    let settings = "[[overrides]]\nfilter = 'test(faults_in_the_file)'\nfaults = 'io-error=1'\n\
+    let settings = "[[overrides]]\nfilter = 'all()'\ndeny = ['flavor', 'short-io', 'task-panics']\n\
+        [[overrides]]\nfilter = 'test(faults_in_the_file)'\nfaults = 'io-error=1'\n\
         [[overrides]]\nfilter = 'test(counts_its_losses) | test(its_own_past)'\ndisposable-paths = ['../losses', '../past']\n";
     project.write(".config/delay.toml", settings);
     project.write("src/special.rs", include_str!("../../unchanged/special.rs"));
@@ -44,9 +45,18 @@ pub(crate) fn package_depending(name: &str, source: &str, modules: &str, more: &
     project
 }
 
-/// Runs `cargo delay test WORDS` in [`SERVICE`], for at most `samples` schedules of each test.
+/// Runs `cargo delay test WORDS` in [`SERVICE`], for at most `samples` schedules of each test. Other packages test the side searches.
 pub(crate) fn explore(samples: &str, words: &str) -> Outcome {
-    let fixed = ["test", "--test-threads", "1", "--max-steps", "300000", "--samples", samples];
+    let fixed = [
+        "test",
+        "--without=slow-tasks,cancellation,yields",
+        "--test-threads",
+        "1",
+        "--max-steps",
+        "300000",
+        "--samples",
+        samples,
+    ];
     SERVICE.delay(&fixed.into_iter().chain(words.split(' ')).collect::<Vec<_>>())
 }
 

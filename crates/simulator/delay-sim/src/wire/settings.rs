@@ -4,8 +4,9 @@ use super::incident::Incident;
 use crate::{scenario::Scenario, text::named};
 use std::{fmt, str::FromStr};
 
-/// The revision of the simulator that a new trace records. A trace that names no revision has the first.
-pub const REVISION: u32 = 7;
+/// The revision of the simulator that a new trace records. Each release raises it, so a lower one marks an old trace, which
+/// `cargo-delay/src/unchanged/explore/migration.rs` migrates. The simulator never looks at it. A trace without one has the first.
+pub const REVISION: u32 = 8;
 
 named! {
     /// The order of ready tasks that costs no delay.
