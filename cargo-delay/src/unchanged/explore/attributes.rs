@@ -24,8 +24,8 @@ fn help(name: &str, condition: &str, attribute: &str) -> String {
 
 pub(super) fn suggest_attribute(execution: &Execution) -> Option<String> {
     if matches!(execution.failure(), Some(Failure::Deadlock | Failure::Endless)) {
-        let name = execution.facts.get(&Fact::OpenCall).filter(|name| !name.is_empty())?;
-        let help = help(name, "may wait for another caller", "blocking");
+        let name = execution.value(Fact::OpenCall)?;
+        let help = help(&name, "may wait for another caller", "blocking");
         return Some(format!("note: nothing has raced yet; the calls first run one after another\n{help}"));
     }
     let mismatch = execution.mismatch.as_ref().filter(|it| it.severity() != Severity::HangOrPanic)?;

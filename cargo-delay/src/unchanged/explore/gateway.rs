@@ -122,7 +122,7 @@ impl<'a> Gateway<'a> {
         if self.wanted_locks(false).values().all(|mode| *mode == Mode::Shared) {
             self.locks.release();
         }
-        for host in execution.items(Fact::Refused) {
+        for host in execution.values(Fact::Refused) {
             if let Some(error) = self.unresolved.get(host.to_ascii_lowercase().as_str()) {
                 return Err(io::Error::other(format!("cannot find the server {host}: {error}")));
             }

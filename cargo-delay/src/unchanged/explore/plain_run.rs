@@ -39,7 +39,7 @@ const POLL: Duration = Duration::from_millis(5);
 
 /// The facts which show that the test has seen other files than under `cargo test`. Each fact names a path, and comes with the words
 /// that the result prints before and after that path.
-const DOUBTS: [(Fact, &str, &str); 3] = [
+const DOUBTS: [(Fact<String>, &str, &str); 3] = [
     (Fact::ChangesView, "its change to", "went to a private view of the files"),
     (Fact::LeavesFiles, "earlier schedules have left", "behind"),
     (Fact::MissesBuildPath, "it looks for", "from a build directory that is not that of `cargo test`"),
@@ -70,8 +70,8 @@ impl PlainRun {
     /// Why the protection of the user's files may be the reason that both this run and a `simulated` one fail, as the end of a sentence.
     pub(super) fn doubt(&self, simulated: &Execution) -> Option<String> {
         let both = [&self.execution, simulated];
-        let explain = |(fact, before, after): &(Fact, &str, &str)| {
-            both.iter().find_map(|it| it.facts.get(fact)).map(|path| format!("perhaps because {before} {path} {after}"))
+        let explain = |(fact, before, after): &(Fact<String>, &str, &str)| {
+            both.iter().find_map(|it| it.value(*fact)).map(|path| format!("perhaps because {before} {path} {after}"))
         };
         let passes_own_path = both.iter().any(|it| it.has(Fact::ReadsOwnPath) && it.has(Fact::HasChildren));
         let own_path = "perhaps because a child process cannot see the paths that `current_exe` leads to";

@@ -250,7 +250,7 @@ impl Runner for Server {
             execution.end_text = format!("it keeps more than {} at once{place}", count(THREADS_MAX as u64, "thread"));
         }
         self.lookahead.take_if(|_| execution.has(Fact::SharesFiles) || execution.has(Fact::OutsideWork));
-        if let Some(file) = execution.facts.get(&Fact::NodesShareFile)
+        if let Some(file) = execution.value(Fact::NodesShareFile)
             && !mem::replace(&mut self.has_warned_of_file, true)
         {
             let text = format!(

@@ -24,7 +24,7 @@ const NAME_LOCKS: u64 = 256;
 #[derive(Default, Debug)]
 pub(super) struct OwnData {
     /// The Redis keys of the latest execution that has passed.
-    keys: Option<BTreeSet<String>>,
+    keys: Option<BTreeSet<u32>>,
     /// The locks for the databases that it has created.
     pub(super) database_locks: BTreeSet<u64>,
     pub(super) is_certain: bool,
@@ -37,7 +37,7 @@ impl OwnData {
         if !has_used_server_to_the_end(execution) {
             return;
         }
-        let keys: BTreeSet<String> = execution.items(Fact::OwnData).map(str::to_owned).collect();
+        let keys: BTreeSet<u32> = execution.values(Fact::OwnData).collect();
         let are_new = self.keys.as_ref().map(|earlier| earlier.is_disjoint(&keys));
         self.is_refuted |= !execution.has(Fact::OwnData) || are_new == Some(false);
         self.is_certain = !self.is_refuted && (keys.is_empty() || are_new.is_some());
@@ -127,11 +127,11 @@ mod tests {
     use delay_sim::wire::Totals;
 
     /// Whether a test may share its servers after each execution. An execution has its keys, or `None` for data that is not its own.
-    fn may_share(executions: &[Option<&str>]) -> Vec<bool> {
+    fn may_share(executions: &[Option<&[u32]>]) -> Vec<bool> {
         let mut data = OwnData::default();
-        let learn = |keys: Option<&str>| {
-            let facts = keys.map(|keys| (Fact::OwnData, keys.to_owned())).into_iter();
-            let facts = facts.chain([(Fact::UsesServer, String::new())]).collect();
+        let learn = |keys: Option<&[u32]>| {
+            let facts = keys.map(|keys| Fact::OwnData.with(&keys.to_vec())).into_iter();
+            let facts = facts.chain([Fact::UsesServer.into()]).collect();
             data.learn(&Execution { facts, totals: Totals { steps: 1, ..Totals::default() }, ..Execution::default() });
             data.is_certain
         };
@@ -140,8 +140,8 @@ mod tests {
 
     #[test]
     fn a_test_shares_its_server_only_while_all_its_data_is_new() {
-        assert_eq!(may_share(&[Some(""), None, Some("")]), [true, false, false]);
-        assert_eq!(may_share(&[Some("1\t"), Some("2\t"), Some("3\t2\t"), Some("4\t")]), [false, true, false, false]);
+        assert_eq!(may_share(&[Some(&[]), None, Some(&[])]), [true, false, false]);
+        assert_eq!(may_share(&[Some(&[1]), Some(&[2]), Some(&[3, 2]), Some(&[4])]), [false, true, false, false]);
     }
 
     #[test]

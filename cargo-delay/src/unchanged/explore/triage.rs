@@ -14,7 +14,7 @@ use delay_driver::{
     need::{Halt, Need},
     search::{find_execution, minimise::confirm, strategies::Sampler},
 };
-use delay_sim::wire::{End, Fact, IDLE_STEPS, Pace, Schedule};
+use delay_sim::wire::{End, Fact, FactName, IDLE_STEPS, Pace, Schedule};
 use std::{mem, rc::Rc, time::Duration};
 
 /// Schedules to try before a test is taken to fail under all of them.
@@ -28,16 +28,16 @@ const SLEEPS_MAX: Duration = Duration::from_mins(5);
 const DISPOSABLE_PATHS: &str = "run it with `cargo test`, or add to `disposable-paths` only files that may be lost or left half written (see \"Your files\" in the guide)";
 
 /// What a test can notice of the simulator. The likeliest causes of a failure come first.
-const DIFFERENCES: [(Fact, &str); 9] = [
-    (Fact::ReadsMetrics, "reads tokio's metrics"),
-    (Fact::CountsProcessors, "counts the processors"),
-    (Fact::ReadsDate, "reads the date"),
-    (Fact::MeasuresTime, "measures time"),
-    (Fact::ReadsFileTimes, "may read the time of a file"),
-    (Fact::UsesTime, "uses timers"),
-    (Fact::HasChildren, "starts a child process"),
-    (Fact::UsesNetwork, "uses sockets"),
-    (Fact::Draws, "draws random numbers"),
+const DIFFERENCES: [(FactName, &str); 9] = [
+    (FactName::ReadsMetrics, "reads tokio's metrics"),
+    (FactName::CountsProcessors, "counts the processors"),
+    (FactName::ReadsDate, "reads the date"),
+    (FactName::MeasuresTime, "measures time"),
+    (FactName::ReadsFileTimes, "may read the time of a file"),
+    (FactName::UsesTime, "uses timers"),
+    (FactName::HasChildren, "starts a child process"),
+    (FactName::UsesNetwork, "uses sockets"),
+    (FactName::Draws, "draws random numbers"),
 ];
 
 /// A result names at most this many of the [`DIFFERENCES`].
@@ -187,7 +187,7 @@ impl Session {
         if fails_too && let Some(doubt) = self.doubt_about_failure(default, first, &run)? {
             return Ok(self.not_explored(&doubt));
         }
-        let why = match (&first.outcome, first.facts.get(&Fact::Unreachable)) {
+        let why = match (&first.outcome, first.value(Fact::Unreachable)) {
             _ if is_finding && fails_too => {
                 let origin = format!("no schedule that was tried passes, and {plainly}");
                 let Some(mut finding) = confirmed else { return self.minimise_and_fail(default, first, &origin) };

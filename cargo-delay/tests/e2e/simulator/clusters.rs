@@ -1,7 +1,7 @@
 //! Scripted faults and random incidents, on the programs of `clusters.rs`, `links.rs` and `nodes.rs` in `tests/unchanged`.
 
 use crate::support::{
-    simulator::Simulator,
+    simulator::{Simulator, facts},
     unchanged::{SERVICE, explore},
 };
 use delay_driver::driver::budget::Budget;
@@ -122,12 +122,11 @@ fn the_incident_that_a_sample_reports_repeats_the_sample() {
         let settings = format!("tokio prr as-written crash=2 drop=1 pause=1 partial-partition=1 incident={incident}");
         let schedule = Schedule { draw, ..Schedule::new(settings.parse().unwrap(), seed, Vec::new()) };
         let mut replies = simulator.run(&schedule, Budget::default().limits(Duration::MAX));
-        replies.retain(|it| matches!(it, Reply::Totals(_) | Reply::Fact(Fact::Incident | Fact::Scale, _)));
-        let text =
-            replies.iter().rev().find_map(|it| if let Reply::Fact(_, text) = it { Some(text.clone()) } else { None });
-        (text.unwrap(), replies)
+        let facts = facts(&replies);
+        replies.retain(|it| matches!(it, Reply::Totals(_)));
+        (facts.value(Fact::Scale), facts.value(Fact::Incident).unwrap(), replies)
     };
-    let scale = run("", 0, Some(Draw::Measure)).0.parse().unwrap();
+    let scale = run("", 0, Some(Draw::Measure)).0.unwrap();
     for seed in 0..60 {
         // The smaller limits on steps cut outages short.
         let sample = Sample {
@@ -138,7 +137,7 @@ fn the_incident_that_a_sample_reports_repeats_the_sample() {
             is_long: false,
             branch: 0,
         };
-        let (incident, drawn) = run("", seed.into(), Some(Draw::Sample(sample)));
-        assert_eq!(run(&incident, seed.into(), None).1, drawn);
+        let drawn = run("", seed.into(), Some(Draw::Sample(sample)));
+        assert_eq!(run(&drawn.1.to_string(), seed.into(), None), drawn);
     }
 }

@@ -2,11 +2,11 @@
 
 use crate::support::{
     project::{Outcome, Project},
-    simulator::Simulator,
+    simulator::{Simulator, facts},
     unchanged::package_depending,
 };
 use delay_driver::driver::budget::Budget;
-use delay_sim::wire::{Draw, Fact, Limits, REVISION, Reply, Sample, Schedule};
+use delay_sim::wire::{Draw, Fact, Limits, REVISION, Reply, Sample, Schedule, Value};
 use regex_lite::Regex;
 use std::{collections::BTreeSet, fs, os::unix::fs::MetadataExt as _, path::Path, time::Duration};
 
@@ -72,15 +72,11 @@ fn check_prints_and_dead_tasks(project: &Project) {
 /// The incident of an execution, and what stands for the order and the times of its turns. The execution must have passed.
 fn course(replies: &[Reply]) -> (String, u64, u64) {
     let [.., Reply::Totals(totals), Reply::Exit(0)] = replies else { panic!("{replies:?}") };
-    (fact(replies, Fact::Incident).to_owned(), totals.digest, totals.nanoseconds)
+    (fact(replies, Fact::Incident).to_string(), totals.digest, totals.nanoseconds)
 }
 
-fn fact(replies: &[Reply], wanted: Fact) -> &str {
-    let text = replies.iter().find_map(|it| match it {
-        Reply::Fact(fact, text) if *fact == wanted => Some(text),
-        _ => None,
-    });
-    text.unwrap_or_else(|| panic!("no {wanted} in {replies:?}"))
+fn fact<T: Value>(replies: &[Reply], wanted: Fact<T>) -> T {
+    facts(replies).value(wanted).unwrap_or_else(|| panic!("no {} in {replies:?}", wanted.name()))
 }
 
 /// Runs the same incidents in the ordinary build, in the `fast` build, and from a start that the fast build keeps.
@@ -97,7 +93,7 @@ fn check_that_incidents_are_the_same_everywhere(project: &Project, fast: &Path) 
         let settings = format!("tokio {explorer} as-written revision={REVISION} incident=").parse().unwrap();
         Schedule { draw: Some(draw), ..Schedule::new(settings, seed, Vec::new()) }
     };
-    let scale = fact(&ordinary.run(&schedule("rr", 0, Draw::Measure), limits), Fact::Scale).parse().unwrap();
+    let scale = fact(&ordinary.run(&schedule("rr", 0, Draw::Measure), limits), Fact::Scale);
     let mut incidents = BTreeSet::new();
     for (seed, explorer) in (0..).zip(["rr", "rtc", "prr"]) {
         let samples = [1, 2, 3, 4, 5, 6, 7, 8].map(|branch| {

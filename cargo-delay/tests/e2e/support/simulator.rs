@@ -1,7 +1,7 @@
 //! A test binary under the simulator, without the command in between. The caller decides which schedules share a process.
 
 use super::project::Project;
-use delay_sim::wire::{Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule};
+use delay_sim::wire::{Facts, Limits, MAP_ENV, OUTPUT_ENV, Reply, Schedule};
 use std::{
     fs,
     io::{BufRead as _, BufReader, Lines, Write as _},
@@ -80,4 +80,9 @@ impl Drop for Simulator {
     fn drop(&mut self) {
         let _ = self.child.kill().and_then(|()| self.child.wait());
     }
+}
+
+/// The facts among the `replies` to one schedule.
+pub(crate) fn facts(replies: &[Reply]) -> Facts {
+    replies.iter().filter_map(|it| if let Reply::Fact(fact) = it { Some(fact.clone()) } else { None }).collect()
 }

@@ -5,7 +5,7 @@ use delay_binaries::{
     names::{Frame, Names},
 };
 use delay_driver::execution::Execution;
-use delay_sim::wire::{Code, Event, Fact, Kind, Site, mix};
+use delay_sim::wire::{Code, Event, Fact, Kind, Site, SocketType, mix};
 use std::{
     cell::RefCell,
     collections::{HashMap, HashSet},
@@ -86,7 +86,7 @@ pub(super) struct Calls<'a> {
     /// For each function of a dependency, its lines that are in any stack.
     lines: HashMap<String, HashSet<Option<String>>>,
     /// By the number of a stack that uses a socket: std's type for that socket.
-    socket_types: HashMap<u32, &'a str>,
+    socket_types: HashMap<u32, SocketType>,
     known: RefCell<HashMap<(u32, Site), Rc<Call>>>,
 }
 
@@ -97,8 +97,7 @@ impl<'a> Calls<'a> {
         for frame in addresses.into_iter().map(|it| names.frame(*it)).filter(|frame| frame.code == Code::Crate) {
             lines.entry(frame.symbol.clone()).or_default().insert(frame.line.clone());
         }
-        let typed = execution.items(Fact::SocketTypes).filter_map(|it| it.split_once(' '));
-        let socket_types = typed.filter_map(|(stack, name)| Some((stack.parse().ok()?, name))).collect();
+        let socket_types = execution.values(Fact::SocketTypes).map(|it| (it.stack, it.socket_type)).collect();
         Self { names, execution, lines, socket_types, known: RefCell::default() }
     }
 
@@ -117,7 +116,7 @@ impl<'a> Calls<'a> {
             let is_own_stack = fires || site.caller != 0 && of_site.iter().all(|it| stack.contains(it));
             let mut call = Call::of(&self.names, if is_own_stack { stack } else { &of_site });
             if let Some(name) =
-                self.socket_types.get(&number).filter(|_| is_own_stack).and_then(|it| on_socket(it, &call.name))
+                self.socket_types.get(&number).filter(|_| is_own_stack).and_then(|it| on_socket(*it, &call.name))
             {
                 call.name = name;
             }
@@ -130,10 +129,10 @@ impl<'a> Calls<'a> {
 }
 
 /// The `name` of a function of some socket, for a socket of the type `actual`. The linker merges such functions if their code is equal.
-fn on_socket(actual: &str, name: &str) -> Option<String> {
-    const TYPES: [&str; 4] = ["TcpStream", "UnixStream", "UdpSocket", "UnixDatagram"];
-    let (_, method) = name.split_once("::").filter(|(owner, _)| TYPES.contains(owner) && *owner != actual)?;
-    let method = match (actual.ends_with("Stream"), method) {
+fn on_socket(actual: SocketType, name: &str) -> Option<String> {
+    let (_, method) =
+        name.split_once("::").filter(|(owner, _)| owner.parse().is_ok_and(|it: SocketType| it != actual))?;
+    let method = match (matches!(actual, SocketType::TcpStream | SocketType::UnixStream), method) {
         (true, "recv") => "read",
         (true, "send") => "write",
         (false, "read") => "recv",

@@ -47,9 +47,7 @@ impl Story<'_> {
             }
             (Failure::FreedMemory, _) => Violation::FreedMemory,
             (Failure::NodeExit, _) => Violation::Described("a node exits with an error".to_owned()),
-            (Failure::Signal(_), _) if let Some(task) = facts.get(&Fact::Overflow) => {
-                Violation::Overflow { task: task.clone() }
-            }
+            (Failure::Signal(_), _) if let Some(task) = facts.value(Fact::Overflow) => Violation::Overflow { task },
             (Failure::Signal(signal), _) => Violation::Signal(signal),
             (Failure::Deadlock, _) => Violation::Deadlock,
             (Failure::Endless, _) => Violation::Endless { seconds: totals.nanoseconds / 1_000_000_000 },
@@ -102,8 +100,8 @@ impl Story<'_> {
 
     /// The names of the environment variables that a failing execution has read.
     pub(super) fn variables_note(&self) -> Option<String> {
-        let names = self.execution.facts.get(&Fact::ReadsVariables).filter(|_| self.execution.failure().is_some())?;
-        Some(format!("{NEEDS_VARIABLES}{names}"))
+        let names = self.execution.value(Fact::ReadsVariables).filter(|_| self.execution.failure().is_some())?;
+        Some(format!("{NEEDS_VARIABLES} {}", names.join(" ")))
     }
 
     /// Whether a trace with this `title` has the same failure, once both titles are `normalised`. A task on one thread is numbered by

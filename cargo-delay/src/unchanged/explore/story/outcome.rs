@@ -6,7 +6,7 @@ use delay_driver::execution::{
 };
 use delay_sim::{
     scenario::{CALLER, Call, REQUESTS, Status},
-    wire::{Event, Fact, MAIN},
+    wire::{Event, Fact, MAIN, RacingSteps},
 };
 use std::ops::Range;
 
@@ -16,8 +16,7 @@ const CONTEXT_CHARACTERS: usize = 16;
 
 /// The events of the racing calls, if the execution has a scenario. Where an observation has failed, its events count too.
 pub(super) fn racing_events(execution: &Execution) -> &[Event] {
-    let steps = execution.facts.get(&Fact::Raced).and_then(|text| text.split_once(' '));
-    let Some((Ok(first), Ok(last))) = steps.map(|(first, last)| (first.parse::<u32>(), last.parse())) else {
+    let Some(RacingSteps { first, last }) = execution.value(Fact::Raced) else {
         return &execution.events;
     };
     let start = execution.events.iter().position(|event| event.step >= first).unwrap_or(0);

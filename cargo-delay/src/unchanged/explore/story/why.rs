@@ -83,8 +83,8 @@ impl<'a> Story<'a> {
             {
                 (without(faults), None)
             }
-            _ if is_gone(Fact::IsConverted) => ("on one thread".to_owned(), None),
-            _ if is_gone(Fact::Crashes) => ("without the crash".to_owned(), None),
+            _ if is_gone(Fact::IsConverted.name()) => ("on one thread".to_owned(), None),
+            _ if is_gone(Fact::Crashes.name()) => ("without the crash".to_owned(), None),
             [first, later @ ..] if other.settings == schedule.settings && has_seed => {
                 let comparison = Comparison { from: first.step, ..comparison };
                 let (swap, divergence) = (|| comparison.swap(Level::OtherTask), || comparison.divergence());

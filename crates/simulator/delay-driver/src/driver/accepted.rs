@@ -60,10 +60,8 @@ impl Accepted {
 
     /// Takes the accepted panics out of an `execution` that is not judged yet.
     pub(crate) fn remove_panics(&self, execution: &mut Execution) {
-        let others: Vec<_> =
-            execution.unjoined_panics().filter(|it| !self.panics.contains(it)).map(|it| it.to_string()).collect();
-        execution.facts.remove(&Fact::UnjoinedPanic);
-        execution.facts.extend((!others.is_empty()).then(|| (Fact::UnjoinedPanic, others.join(" "))));
+        let others: Vec<_> = execution.unjoined_panics().filter(|it| !self.panics.contains(it)).collect();
+        execution.facts.replace(Fact::UnjoinedPanic, (!others.is_empty()).then_some(others));
     }
 
     pub(crate) fn has_kind(&self, kind: &str) -> bool {

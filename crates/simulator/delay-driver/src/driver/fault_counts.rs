@@ -27,7 +27,7 @@ fn remedy(fault: Fault) -> &'static str {
 
 impl FaultCounts {
     pub(crate) fn add(&mut self, execution: &Execution) {
-        for new in execution.values::<AllowedFault>(Fact::AllowedFaults) {
+        for new in execution.values(Fact::AllowedFaults) {
             let sum = self.0.entry(new.fault).or_insert(AllowedFault { injected: 0, ..new });
             sum.injected += new.injected;
             sum.applies |= new.applies;

@@ -27,15 +27,15 @@ impl Outside {
     }
 
     pub(crate) fn learn_bindings(&mut self, execution: &Execution) {
-        self.bindings.extend(execution.items(Fact::Binds).map(str::to_owned));
-        self.nodes.extend(execution.items(Fact::HasNodes).map(str::to_ascii_lowercase));
+        self.bindings.extend(execution.values(Fact::Binds));
+        self.nodes.extend(execution.values(Fact::HasNodes).map(|name| name.to_ascii_lowercase()));
     }
 
     /// The first address or host that `execution` could not reach, and at which the test does not listen.
-    pub(crate) fn refused<'a>(&self, execution: &'a Execution) -> Option<&'a str> {
-        let is_own = |refused: &&str| local(refused).is_some_and(|it| self.bindings.contains(&it.binding()));
+    pub(crate) fn refused(&self, execution: &Execution) -> Option<String> {
+        let is_own = |refused: &str| local(refused).is_some_and(|it| self.bindings.contains(&it.binding()));
         execution
-            .items(Fact::Refused)
+            .values(Fact::Refused)
             .find(|refused| !is_own(refused) && !self.nodes.contains(&refused.to_ascii_lowercase()))
     }
 }

@@ -8,17 +8,14 @@ use crate::{
     execution::{Execution, Shortcut},
     need::Halt,
 };
-use delay_sim::wire::{End, Fact, Limits, Schedule};
+use delay_sim::wire::{End, Fact, FactName, Learned, Limits, Schedule};
 use std::collections::{BTreeMap, HashMap};
 
 /// A repetition with one shortcut less gets this many times as long for its execution.
 const SLOWDOWN_MAX: u32 = 10;
 
 /// The facts that hold the code addresses of panics. Those addresses differ in the fast build.
-const PANICS: [Fact; 2] = [Fact::Panic, Fact::UnjoinedPanic];
-
-/// The texts of the facts in [`PANICS`].
-type Panics = [Option<String>; PANICS.len()];
+type Panics = [Option<Learned>; 2];
 
 /// Runs a schedule with some shortcuts, as `Runner::run_quickly` does.
 type RunQuickly<'a> = dyn FnMut(&Schedule, Limits, &[Shortcut]) -> Result<Execution, Halt> + 'a;
@@ -43,7 +40,7 @@ struct Ending {
 
 impl Ending {
     fn of(execution: &Execution) -> Self {
-        let panics = PANICS.map(|fact| execution.facts.get(&fact).cloned());
+        let panics = [execution.facts.learned(Fact::Panic), execution.facts.learned(Fact::UnjoinedPanic)];
         Self { end: execution.end, status: execution.status, node_exits: execution.has(Fact::NodeExits), panics }
     }
 }
@@ -81,7 +78,7 @@ impl Shortcuts {
         }
         let key = (quick.shortcuts.clone(), ending);
         if let Some(panics) = self.confirmed.get(&key) {
-            quick.facts.extend(PANICS.into_iter().zip(panics).filter_map(|(fact, text)| Some((fact, text.clone()?))));
+            quick.facts.extend(panics.iter().flatten().cloned());
             return Ok(quick);
         }
         let limits = Limits { milliseconds: limits.milliseconds.saturating_mul(SLOWDOWN_MAX), ..limits };
@@ -102,7 +99,8 @@ fn difference(quick: &Execution, plain: &Execution) -> Option<Difference> {
         [quick, plain].map(|it| (it.end, it.status, it.has(Fact::UnjoinedPanic), it.has(Fact::NodeExits)));
     let [turns, plain_turns] = [quick, plain].map(|it| (it.totals.digest, it.totals.nanoseconds));
     // The fast build lets a library's global thread die with a node, and misses the panics of threads.
-    let sees_less = [Fact::OutlivesNode, Fact::UnjoinedPanic].into_iter().any(|it| plain.has(it) && !quick.has(it));
+    let sees_less =
+        [FactName::OutlivesNode, FactName::UnjoinedPanic].into_iter().any(|it| plain.has(it) && !quick.has(it));
     if result != plain_result && !quick.has_succeeded() && !sees_less {
         return Some(Difference::FailureDoesNotRepeat);
     }
@@ -112,7 +110,7 @@ fn difference(quick: &Execution, plain: &Execution) -> Option<Difference> {
 #[cfg(test)]
 mod tests {
     use super::{Difference::*, Shortcut::*, *};
-    use delay_sim::wire::Totals;
+    use delay_sim::wire::{Addresses, Totals};
 
     /// Uses every shortcut that is allowed. The function returns the status, the digest and the panic under those shortcuts.
     struct Ways(fn(&[Shortcut]) -> (i32, u64, u32), usize);
@@ -121,7 +119,8 @@ mod tests {
         let mut runner = |_: &Schedule, _, allowed: &[Shortcut]| {
             ways.1 += 1;
             let (status, digest, panic) = ways.0(allowed);
-            let (facts, totals) = ([(Fact::Panic, panic.to_string())].into(), Totals { digest, ..Totals::default() });
+            let facts = [Fact::Panic.with(&Addresses(vec![panic]))].into_iter().collect();
+            let totals = Totals { digest, ..Totals::default() };
             Ok(Execution { status, facts, totals, shortcuts: allowed.into(), ..Execution::default() })
         };
         shortcuts.run(&mut runner, (&Schedule::default(), Limits::default()), &shortcuts.allowed()).unwrap()

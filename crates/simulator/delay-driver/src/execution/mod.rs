@@ -13,14 +13,12 @@ use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable, Source},
     wire::{
-        Activity, Addresses, Candidate, Culprit, End, Evaluation, Event, Fact, Incident, Injection, LATENESS, Limits,
-        MILLISECOND, Reply, Schedule, Settings, Suspect, Switch, Taken, Totals,
+        Activity, Addresses, Candidate, Culprit, End, Evaluation, Event, Fact, FactName, Facts, Injection, Item,
+        LATENESS, Limits, MILLISECOND, Reply, Schedule, Settings, Switch, Taken, Totals, Value,
     },
 };
 use std::{
-    collections::BTreeMap,
     io::{self, BufRead},
-    str::FromStr,
     time::Duration,
 };
 
@@ -105,7 +103,7 @@ pub struct Execution {
     pub end_text: String,
     /// The status from `waitpid`.
     pub status: i32,
-    pub facts: BTreeMap<Fact, String>,
+    pub facts: Facts,
     pub totals: Totals,
     /// The shortcuts that the runner has used, in their order.
     pub shortcuts: Vec<Shortcut>,
@@ -151,7 +149,7 @@ impl Execution {
                 Some(Reply::Stack(stack)) => execution.stacks.push(stack),
                 Some(Reply::Callable(callable)) => execution.callables.push(callable),
                 Some(Reply::Call(call)) => execution.calls.push(call),
-                Some(Reply::Fact(fact, text)) => drop(execution.facts.insert(fact, text)),
+                Some(Reply::Fact(fact)) => execution.facts.extend([fact]),
                 Some(Reply::End(end, text)) if end > execution.end => (execution.end, execution.end_text) = (end, text),
                 Some(Reply::Totals(totals)) => execution.totals = totals,
                 Some(Reply::Exit(status)) => return Ok(Some(Self { status, ..execution })),
@@ -162,8 +160,8 @@ impl Execution {
         Ok(None)
     }
 
-    pub fn has(&self, fact: Fact) -> bool {
-        self.facts.contains_key(&fact)
+    pub fn has(&self, fact: impl Into<FactName>) -> bool {
+        self.facts.has(fact)
     }
 
     /// The text of the execution's end, if that is `end`.
@@ -186,15 +184,14 @@ impl Execution {
         self.has(Fact::HasLeapt) && (self.status != 0 || self.end == End::Deadlock)
     }
 
-    /// The value in the text of a `fact`.
-    pub fn value<T: FromStr>(&self, fact: Fact) -> Option<T> {
-        self.facts.get(&fact)?.parse().ok()
+    /// Decodes the value of `fact`, if the execution has reported that fact.
+    pub fn value<T: Value>(&self, fact: Fact<T>) -> Option<T> {
+        self.facts.value(fact)
     }
 
-    /// The values of a fact that has a space or a tab after each.
-    pub fn values<T: FromStr>(&self, fact: Fact) -> impl Iterator<Item = T> {
-        let text = self.facts.get(&fact).map_or("", String::as_str);
-        text.split(if text.contains('\t') { '\t' } else { ' ' }).filter_map(|item| item.parse().ok())
+    /// Decodes the items of a `list` one by one. A fact that was not reported has none.
+    pub fn values<T: Item>(&self, list: Fact<Vec<T>>) -> impl Iterator<Item = T> {
+        self.facts.values(list)
     }
 
     /// The calls that have led to `event`, innermost first.
@@ -204,12 +201,12 @@ impl Execution {
 
     /// The names of the hosts of the timeline.
     pub fn hosts(&self) -> Vec<String> {
-        self.items(Fact::Hosts).map(str::to_owned).collect()
+        self.values(Fact::Hosts).collect()
     }
 
     /// The faults of its incident that took place.
     pub fn injections(&self) -> Vec<Injection> {
-        self.value::<Incident>(Fact::Incident).unwrap_or_default().0
+        self.value(Fact::Incident).unwrap_or_default().0
     }
 
     /// The stack with this `number`, from 1.
@@ -227,14 +224,9 @@ impl Execution {
         self.calls.first().is_some_and(|call| call.source == Source::Request)
     }
 
-    /// The items of a fact that has a tab after each.
-    pub fn items(&self, fact: Fact) -> impl Iterator<Item = &str> {
-        self.facts.get(&fact).into_iter().flat_map(|text| text.split_terminator('\t'))
-    }
-
     /// The `sometimes!` lines that it has evaluated.
     pub(crate) fn evaluations(&self) -> impl Iterator<Item = Evaluation> {
-        self.items(Fact::Conditions).filter_map(Evaluation::parse)
+        self.values(Fact::Conditions)
     }
 
     /// What its servers and child processes have cost, in steps.
@@ -262,7 +254,7 @@ impl Execution {
 
     /// The earlier access of its use after free, or else of its data race.
     pub(crate) fn culprit(&self) -> Option<Culprit> {
-        self.ended_by(End::FreedMemory).or(self.facts.get(&Fact::DataRace).map(String::as_str))?.parse().ok()
+        self.ended_by(End::FreedMemory).map_or_else(|| self.value(Fact::DataRace), |text| text.parse().ok())
     }
 
     /// A `schedule` with this execution's failure, without what follows that failure if it is a data race.
@@ -272,7 +264,7 @@ impl Execution {
 
     /// The code addresses of the first few panics.
     pub fn panics(&self) -> Vec<u32> {
-        self.value::<Addresses>(Fact::Panic).unwrap_or_default().0
+        self.value(Fact::Panic).unwrap_or_default().0
     }
 
     /// The `file:line` and the message of a `panic`, from what std has printed.
@@ -326,8 +318,8 @@ impl Execution {
 
     /// The `requested` schedule, with the incident or the deviations of a sweep that took place.
     pub fn resolved(&self, requested: &Schedule) -> Schedule {
-        if let Some(incident) = self.facts.get(&Fact::Incident) {
-            let settings = Settings { incident: incident.parse().ok(), ..requested.settings.clone() };
+        if let Some(incident) = self.value(Fact::Incident) {
+            let settings = Settings { incident: Some(incident), ..requested.settings.clone() };
             return Schedule { settings, draw: None, ..requested.clone() };
         }
         if requested.sweep.is_empty() {
@@ -339,23 +331,23 @@ impl Execution {
 
     /// Whether a timer in `scope` has fired. Only an execution that allows a late task reports this.
     pub(crate) fn has_fired(&self, scope: u64) -> bool {
-        self.values(Fact::Fired).any(|fired: u64| fired == scope)
+        self.values(Fact::Fired).any(|fired| fired == scope)
     }
 
     /// The scopes of the expired timers that may only guard against a hang.
     pub(crate) fn suspected_guards(&self, passing: Option<Totals>) -> Vec<u64> {
-        let suspects = self.values::<Suspect>(Fact::Suspects);
+        let suspects = self.values(Fact::Suspects);
         suspects.filter(|suspect| is_early(suspect.nanoseconds, passing)).map(|suspect| suspect.scope).collect()
     }
 
     /// Whether a task was later than on a loaded machine, only to make a timeout expire.
     pub(crate) fn has_long_pause(&self) -> bool {
-        self.values(Fact::IsLate).any(|milliseconds: u32| milliseconds > LATENESS)
+        self.value(Fact::IsLate).is_some_and(|milliseconds| milliseconds > LATENESS)
     }
 
     /// Whether the test has failed right after a timeout that was merely too short.
     pub(crate) fn gives_up(&self, passing: Option<Totals>) -> bool {
-        self.values(Fact::GivesUp).any(|expiry| is_early(expiry, passing))
+        self.value(Fact::GivesUp).is_some_and(|expiry| is_early(expiry, passing))
     }
 
     /// Whether an execution that was cut off would never have ended.

@@ -31,9 +31,11 @@ fn complete(Text(name): &mut Text, request: &Text, is_constant: &mut dyn FnMut(&
 /// Completes all names of requests in an `execution`, and turns GraphQL queries into reads.
 pub(crate) fn name_requests(execution: &mut Execution, settings: &Settings, is_constant: &mut dyn FnMut(&str) -> bool) {
     let Execution { callables, calls, events, facts, .. } = execution;
-    if let Some(unraced) = facts.get_mut(&Fact::Unraced) {
-        let items = unraced.split('\t').filter_map(|item| item.rsplit_once(": "));
-        *unraced = items.map(|(name, obstacle)| without_codes(name, is_constant) + ": " + obstacle + "\t").collect();
+    if let Some(mut unraced) = facts.value(Fact::Unraced) {
+        for request in &mut unraced {
+            request.name.0 = without_codes(&request.name.0, is_constant);
+        }
+        facts.set(Fact::Unraced, &unraced);
     }
     for it in callables.iter_mut().filter(|it| it.race == REQUESTS) {
         if complete(&mut it.name, &it.source, is_constant).is_some_and(|operation| operation.only_reads) {
@@ -57,6 +59,7 @@ pub(crate) fn name_requests(execution: &mut Execution, settings: &Settings, is_c
 #[cfg(test)]
 mod tests {
     use super::*;
+    use delay_sim::{scenario::Obstacle, wire::UnracedRequest};
 
     #[test]
     fn a_name_has_its_operation_and_only_the_segments_that_the_program_holds() {
@@ -68,9 +71,10 @@ mod tests {
 
     #[test]
     fn a_request_that_cannot_be_raced_is_named_without_its_code() {
-        let facts = [(Fact::Unraced, "POST /links/bakoti: child\t".to_owned())].into();
-        let mut execution = Execution { facts, ..Execution::default() };
+        let unraced = |name: &str| UnracedRequest { name: Text(name.to_owned()), obstacle: Obstacle::Child };
+        let mut execution = Execution::default();
+        execution.facts.push(Fact::Unraced, &unraced("POST /links/bakoti"));
         name_requests(&mut execution, &Settings::new(Vec::new(), Vec::new()), &mut |word| word == "links");
-        assert!(execution.items(Fact::Unraced).eq(["POST /links/{id}: child"]));
+        assert!(execution.values(Fact::Unraced).eq([unraced("POST /links/{id}")]));
     }
 }

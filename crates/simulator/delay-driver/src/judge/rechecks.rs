@@ -24,11 +24,11 @@ impl Driver {
         execution: &Execution,
     ) -> Result<Option<Outcome>, Halt> {
         self.outside.learn_bindings(execution);
-        if self.outside.refused(execution).and_then(local).is_some() && execution.end != End::TimedOut {
+        if self.outside.refused(execution).is_some_and(|it| local(&it).is_some()) && execution.end != End::TimedOut {
             self.look_for_bindings(schedule, execution)?;
         }
         Ok(self.outside.refused(execution).map(|address| {
-            let why = refusal(address);
+            let why = refusal(&address);
             self.outside.refusal.get_or_insert_with(|| why.clone());
             Outcome::Unknown(why)
         }))

@@ -41,10 +41,9 @@ fn likeness(anchor: Label, step: Label) -> Option<Likeness> {
 /// The ways to add `saved` after the deviations of a narrated `execution`. A step can appear with several ranks.
 /// `is_choice` says that `saved` is no delay, but an outcome such as a fault or a short read.
 pub(super) fn picks(saved: &Deviation, is_choice: bool, execution: &Execution) -> Vec<Pick> {
-    let branches: Vec<Branch> = execution.values(Fact::Branches).collect();
     let mut offers = HashMap::<_, Vec<u32>>::new();
-    for Branch { deviation: Deviation { process, label, nth, alternative }, .. } in &branches {
-        offers.entry((process.clone(), *label, *nth)).or_default().push(*alternative);
+    for Branch { deviation: Deviation { process, label, nth, alternative }, .. } in execution.values(Fact::Branches) {
+        offers.entry((process, label, nth)).or_default().push(alternative);
     }
     let offered = |step: &Event| offers.get(&(step.process.clone(), step.label, step.visit));
     // A fault must not come where no search would put one, as in the set-up of a test.

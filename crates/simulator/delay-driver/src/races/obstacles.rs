@@ -25,19 +25,17 @@ fn cause_and_remedy(obstacle: Obstacle) -> &'static str {
 
 /// The writing requests of the `default` execution that no race can hold, each with the cause and the remedy. Requests that are hidden
 /// have no name. `seen` are the test's other requests.
-pub(super) fn unraced<'a>(default: &'a Execution, seen: &'a [Callable]) -> Vec<(Option<&'a str>, &'static str)> {
+pub(super) fn unraced(default: &Execution, seen: &[Callable]) -> Vec<(Option<String>, &'static str)> {
     // A test whose service is in sight may use other clients for its set-up, and so may the service's background tasks.
     let is_service_seen = seen.iter().any(|it| matches!(it.role, Role::Call | Role::Read));
-    let named =
-        default.items(Fact::Unraced).filter_map(|item| item.rsplit_once(": ")).map(|(name, it)| (Some(name), it));
-    let hidden = default.items(Fact::HidesRequests).map(|it| (None, it));
-    let all = named.chain(hidden).filter_map(|(name, obstacle)| Some((name, obstacle.parse().ok()?)));
-    let counted = all.filter(|(name, obstacle)| match obstacle {
+    let named = default.values(Fact::Unraced).map(|it| (Some(it.name.0), it.obstacle));
+    let hidden = default.values(Fact::HidesRequests).map(|it| (None, it));
+    let counted = named.chain(hidden).filter(|(name, obstacle)| match obstacle {
         Obstacle::Child => true,
         Obstacle::NamedServer => !is_service_seen,
         _ => name.is_some() || seen.iter().all(|it| it.role == Role::Unhandled),
     });
-    let unanswered = seen.iter().filter(|it| it.role == Role::Unraced).map(|it| (Some(&*it.name.0), UNANSWERED));
+    let unanswered = seen.iter().filter(|it| it.role == Role::Unraced).map(|it| (Some(it.name.0.clone()), UNANSWERED));
     counted.map(|(name, obstacle)| (name, cause_and_remedy(obstacle))).chain(unanswered).collect()
 }
 
@@ -45,17 +43,21 @@ pub(super) fn unraced<'a>(default: &'a Execution, seen: &'a [Callable]) -> Vec<(
 mod tests {
     use super::*;
     use crate::races::dependence::tests::exchange;
+    use delay_sim::{scenario::Text, wire::UnracedRequest};
 
     #[test]
     fn a_service_in_sight_excuses_only_hidden_requests_and_those_to_named_servers() {
-        let facts = [(Fact::Unraced, "POST /a: child\tPUT /b: named-server\t"), (Fact::HidesRequests, "encoding\t")];
-        let default =
-            Execution { facts: facts.map(|(fact, text)| (fact, text.to_owned())).into(), ..Execution::default() };
-        assert!(unraced(&default, &[]).iter().map(|it| it.0).eq([Some("POST /a"), Some("PUT /b"), None]));
+        let request = |(name, obstacle): (&str, _)| UnracedRequest { name: Text(name.to_owned()), obstacle };
+        let mut default = Execution::default();
+        default
+            .facts
+            .set(Fact::Unraced, &[("POST /a", Obstacle::Child), ("PUT /b", Obstacle::NamedServer)].map(request).into());
+        default.facts.set(Fact::HidesRequests, &vec![Obstacle::Encoding]);
+        assert!(unraced(&default, &[]).iter().map(|it| it.0.as_deref()).eq([Some("POST /a"), Some("PUT /b"), None]));
         let seen = [exchange("/c  "), Callable { role: Role::Unraced, ..exchange("/d  ") }];
         assert_eq!(
             unraced(&default, &seen),
-            [(Some("POST /a"), cause_and_remedy(Obstacle::Child)), (Some("/d"), UNANSWERED)]
+            [(Some("POST /a".to_owned()), cause_and_remedy(Obstacle::Child)), (Some("/d".to_owned()), UNANSWERED)]
         );
     }
 }

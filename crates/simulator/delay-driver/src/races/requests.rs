@@ -23,7 +23,6 @@ use delay_sim::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    rc::Rc,
     slice,
     time::Duration,
 };
@@ -414,12 +413,12 @@ impl Racer<'_> {
                 self.leave_out(&name, "no handler of the workspace has used shared state for it");
             }
         }
-        for (name, why) in obstacles::unraced(&Rc::clone(&self.survey.first), self.requests) {
+        for (name, why) in obstacles::unraced(&self.survey.first, self.requests) {
             let Some(name) = name else {
                 self.survey.races.doubt(format!("its requests were not raced: {why}"));
                 continue;
             };
-            let pair = name_of([name; 2].into_iter());
+            let pair = name_of([&*name; 2].into_iter());
             (self.pairs.has_writes, self.pairs.has_requests) = (true, true);
             if self.survey.accepted_races.iter().any(|pattern| is_match(pattern, &pair)) {
                 self.accept(&pair);

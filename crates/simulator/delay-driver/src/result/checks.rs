@@ -199,10 +199,9 @@ impl Account<'_> {
         let Survey { first, requested, .. } = self.survey;
         // The note on that need gives the reason instead.
         let is_granted = self.driver.granted.iter().any(|need| matches!(need, Need::RealChildren(_)));
-        let reasons: Vec<&str> = first.items(Fact::HasChildren).filter(|_| !is_granted).take(REASONS_MAX).collect();
+        let reasons: Vec<_> = first.values(Fact::HasChildren).filter(|_| !is_granted).take(REASONS_MAX).collect();
         let memory = if requested.checks_memory() { ", nor was their memory checked" } else { "" };
-        let reasons =
-            if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ").replace("\\'", "'")) };
+        let reasons = if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
         first.has(Fact::HasChildren).then(|| format!("{CHILDREN}{memory}{reasons}"))
     }
 

@@ -72,7 +72,7 @@ impl Incidents {
         let settings = Settings { incident: Some(Incident::default()), ..settings.clone() };
         let schedule = Schedule::new(settings.clone(), driver.budget.seed, Vec::new());
         let execution = driver.run_to_end(&Schedule { draw: Some(Draw::Measure), ..schedule })?;
-        let scale = execution.value::<Scale>(Fact::Scale);
+        let scale = execution.value(Fact::Scale);
         let (usual_work, unknown) = (allowance::work(&execution), BTreeMap::new());
         Ok(scale.filter(|it| it.calls > 0 || execution.has(Fact::StatesEnvironment)).map(|scale| Self {
             settings,

@@ -1,6 +1,6 @@
 //! A check that was asked for and not done leaves the test open, and one with nothing to apply to gets a note.
 
-use super::fake::{Fake, settings, statement};
+use super::fake::{Fake, nodes_with_faults, settings, statement};
 use crate::{
     driver::{Driver, budget::Budget},
     phases::explore,
@@ -8,13 +8,15 @@ use crate::{
     risk::Risk,
     survey::Survey,
 };
-use delay_sim::wire::Fact;
+use delay_sim::wire::{Fact, Learned};
 use std::time::Duration;
 
-const CLUSTER: [Fact; 3] = [Fact::HasNodes, Fact::AllowedFaults, Fact::UsesNetwork];
+fn with_facts(values: Vec<Learned>) -> Fake {
+    Fake { facts: Vec::new(), values, ..Fake::new(3) }
+}
 
-fn with_facts(facts: &[&[Fact]]) -> Fake {
-    Fake { facts: facts.concat(), ..Fake::new(3) }
+fn cluster(further: &[Learned]) -> Fake {
+    with_facts([&nodes_with_faults(), further, &[Fact::UsesNetwork.into()]].concat())
 }
 
 fn few_samples() -> Budget {
@@ -23,7 +25,7 @@ fn few_samples() -> Budget {
 
 #[test]
 fn a_cluster_is_open_without_its_incidents() {
-    let beside = |fact| Fake { outside_work: 1, ..with_facts(&[&CLUSTER, &[Fact::HasChildren, fact]]) };
+    let beside = |fact: Fact| Fake { outside_work: 1, ..cluster(&[Fact::HasChildren.with(&Vec::new()), fact.into()]) };
     for fact in [Fact::HasLastingChild, Fact::UsesServer] {
         let (statement, _) = statement(beside(fact), few_samples());
         assert!(statement.doubts[0].starts_with("no random incident ran"), "{statement:?}");
@@ -36,7 +38,7 @@ fn a_cluster_is_open_without_its_incidents() {
 #[test]
 fn a_cluster_is_open_if_the_time_ends_before_twenty_incidents() {
     for (milliseconds, is_open) in [(1_000, false), (2_000, true)] {
-        let fake = Fake { cost: Duration::from_millis(milliseconds), ..with_facts(&[&CLUSTER]) };
+        let fake = Fake { cost: Duration::from_millis(milliseconds), ..cluster(&[]) };
         let (statement, _) = statement(fake, Budget::default());
         assert_eq!(
             statement.doubts.iter().any(|it| it.starts_with("the time ran out after")),
@@ -48,23 +50,24 @@ fn a_cluster_is_open_if_the_time_ends_before_twenty_incidents() {
 
 #[test]
 fn nodes_without_faults_and_children_get_a_note() {
-    for (fact, note) in [(Fact::HasNodes, "no random faults"), (Fact::HasChildren, "were not explored")] {
-        let (statement, _) = statement(with_facts(&[&[fact]]), few_samples());
+    let (nodes, children) = (Fact::HasNodes.with(&Vec::new()), Fact::HasChildren.with(&Vec::new()));
+    for (fact, note) in [(&nodes, "no random faults"), (&children, "were not explored")] {
+        let (statement, _) = statement(with_facts(vec![fact.clone()]), few_samples());
         let summary = statement.summary().to_string();
         assert!(summary.contains(note) && statement.doubts.is_empty(), "{statement:?}");
-        assert_eq!(summary.contains("no other order"), fact == Fact::HasNodes, "{summary}");
+        assert_eq!(summary.contains("no other order"), *fact == nodes, "{summary}");
     }
 }
 
 #[test]
 fn the_checks_of_memory_count_only_if_executions_have_reported_accesses() {
     for (fact, obstacle, cause) in [
-        (Fact::HasOrders, None, "no plain access has reached the checks"),
-        (Fact::HasOtherAllocator, None, "an allocator of its own"),
-        (Fact::RunsAssembly, None, "in assembly"),
-        (Fact::HasOrders, Some("rust-lld is missing"), "rust-lld is missing"),
+        (Fact::HasOrders.into(), None, "no plain access has reached the checks"),
+        (Fact::HasOtherAllocator.into(), None, "an allocator of its own"),
+        (Fact::RunsAssembly.with(&"src/lib.rs:1".to_owned()), None, "in assembly"),
+        (Fact::HasOrders.into(), Some("rust-lld is missing"), "rust-lld is missing"),
     ] {
-        let mut driver = Driver::new(with_facts(&[&[fact]]), few_samples());
+        let mut driver = Driver::new(with_facts(vec![fact]), few_samples());
         let switches = Risk::switches(Risk::MEMORY).into_iter().filter(|_| obstacle.is_none());
         let requested = switches.fold(settings(), |settings, switch| settings.with(switch));
         let mut survey = Survey::begin(&mut driver, requested, [].into()).unwrap();

@@ -1,7 +1,7 @@
 //! How a test with nodes divides its time, what its result says, and when it asks for a fast build.
 //! `cargo-delay/src/unchanged/build/fast.rs` defines the fast build.
 
-use super::fake::{Fake, statement, survey};
+use super::fake::{Fake, nodes_with_faults, statement, survey};
 use crate::{
     driver::{Driver, budget::Budget},
     need::{Halt, Need},
@@ -12,8 +12,8 @@ use std::{collections::HashSet, time::Duration};
 
 /// A correct cluster with 150 racing lines, each of whose executions takes this long.
 fn cluster(milliseconds: u64) -> Fake {
-    let facts = vec![Fact::HasOrders, Fact::HasNodes, Fact::AllowedFaults, Fact::UsesNetwork];
-    Fake { facts, cost: Duration::from_millis(milliseconds), ..Fake::new(150) }
+    let facts = vec![Fact::HasOrders, Fact::UsesNetwork];
+    Fake { facts, values: nodes_with_faults(), cost: Duration::from_millis(milliseconds), ..Fake::new(150) }
 }
 
 /// How many incidents and how many other executions have run.

@@ -10,8 +10,8 @@ use crate::{
     survey::{Stop, Survey},
 };
 use delay_sim::wire::{
-    Branch, Candidate, Deviation, Draw, Effect, End, Evaluation, Fact, Label, Limits, Relevance, Scale, Schedule,
-    Settings, Switch, Taken, Totals, delay,
+    Branch, Candidate, Deviation, Draw, Effect, End, Evaluation, Fact, Facts, Label, Learned, Limits, Relevance, Scale,
+    Schedule, Settings, Switch, Taken, Totals, delay,
 };
 use std::{collections::BTreeSet, io, ops::Range, time::Duration};
 
@@ -34,6 +34,8 @@ pub(super) struct Fake {
     pub(super) outside_work: u64,
     /// What each execution shows about the test.
     pub(super) facts: Vec<Fact>,
+    /// The same for the facts that have a value.
+    pub(super) values: Vec<Learned>,
     /// What only the executions with a deviation show.
     pub(super) delayed_facts: Vec<Fact>,
     /// Whether a schedule fails, given how many executions came before.
@@ -51,6 +53,11 @@ pub(super) struct Fake {
     pub(super) log: Vec<Schedule>,
 }
 
+/// What a test with nodes and faults shows, beside [`Fact::UsesNetwork`].
+pub(super) fn nodes_with_faults() -> Vec<Learned> {
+    vec![Fact::HasNodes.with(&Vec::new()), Fact::AllowedFaults.with(&Vec::new())]
+}
+
 impl Fake {
     /// A correct test with threads that race at this many `places`.
     pub(super) fn new(places: u32) -> Self {
@@ -63,6 +70,7 @@ impl Fake {
             narration_cost: Duration::ZERO,
             outside_work: 0,
             facts,
+            values: Vec::new(),
             delayed_facts: Vec::new(),
             fails: |_, _| false,
             symptom: |_| "panic",
@@ -124,7 +132,7 @@ impl Runner for Fake {
                 deviation,
             }
         };
-        let branch = |place| Branch { after, deviation: deviation(place, alternative) }.to_string() + "\t";
+        let branch = |place| Branch { after, deviation: deviation(place, alternative) };
         let taken = |it: &Deviation| Taken {
             step: it.label.operation + 1,
             deviation: it.clone(),
@@ -136,26 +144,19 @@ impl Runner for Fake {
         facts.extend(self.delayed_facts.iter().filter(|_| after > 0));
         let is_converted = facts.contains(&Fact::MayConvert) && !schedule.settings.has(Switch::AsWritten);
         facts.extend(is_converted.then_some(Fact::IsConverted));
-        facts.extend((has_lateness && after > 0).then_some(Fact::IsLate));
+        let mut facts: Facts = facts.into_iter().map(Learned::from).chain(self.values.clone()).collect();
+        facts.extend((has_lateness && after > 0).then(|| Fact::IsLate.with(&1)));
         let cost = self.cost + self.narration_cost * u32::from(limits.is_narrated);
-        let branches = limits.is_proving.then(|| (Fact::Branches, offers.clone().map(branch).collect()));
-        let conditions =
-            (Fact::Conditions, (self.evaluates)(&schedule).iter().map(|it| it.to_string() + "\t").collect());
-        let outside_work = (self.outside_work > 0).then(|| (Fact::OutsideWork, self.outside_work.to_string()));
+        facts.replace(Fact::Branches, limits.is_proving.then(|| offers.clone().map(branch).collect()));
+        facts.set(Fact::Conditions, &(self.evaluates)(&schedule));
+        facts.replace(Fact::OutsideWork, (self.outside_work > 0).then_some(self.outside_work));
         let scale = Scale { calls: 100, start_steps: self.start_steps, ..Scale::default() };
-        let scale = (requested.draw == Some(Draw::Measure)).then(|| (Fact::Scale, scale.to_string()));
+        facts.replace(Fact::Scale, (requested.draw == Some(Draw::Measure)).then_some(scale));
         let digest = if self.is_deterministic { 0 } else { self.log.len() as u64 };
         let execution = Execution {
             end: if cost > Duration::from_millis(limits.milliseconds.into()) { End::TimedOut } else { End::Exit },
             status: if (self.fails)(&schedule, self.log.len()) { FAILED } else { 0 },
-            facts: facts
-                .into_iter()
-                .map(|fact| (fact, String::new()))
-                .chain(branches)
-                .chain([conditions])
-                .chain(outside_work)
-                .chain(scale)
-                .collect(),
+            facts,
             totals: Totals { steps: self.steps, nanoseconds: 0, digest },
             candidates: offers.chain(revealed).map(candidate).collect(),
             taken: schedule.deviations.iter().map(taken).collect(),

@@ -27,14 +27,12 @@ struct Loop {
 
 impl Runner for Loop {
     fn run(&mut self, schedule: &Schedule, _: Limits) -> Result<Execution, Halt> {
-        let facts = [Fact::HasBody, Fact::HasOrders, Fact::MayCrash].map(|fact| (fact, String::new()));
-        let mut execution = Execution { facts: facts.into(), ..Execution::default() };
+        let facts = [Fact::HasBody, Fact::HasOrders, Fact::MayCrash].into_iter().collect();
+        let mut execution = Execution { facts, ..Execution::default() };
         if let [crash] = &schedule.deviations[..] {
             let round = crash.label.operation;
             self.crashes.push((round, crash.alternative));
-            execution
-                .facts
-                .insert(Fact::Crashes, format!("{}\t", Branch { after: 0, deviation: deviation(round, STATES) }));
+            execution.facts.set(Fact::Crashes, &vec![Branch { after: 0, deviation: deviation(round, STATES) }]);
             execution.taken.push(Taken {
                 step: round,
                 deviation: crash.clone(),
@@ -45,8 +43,8 @@ impl Runner for Loop {
         } else {
             let point =
                 |nth| FaultPoint { fault: Fault::Crash, place: 1, nth, deviation: deviation(nth, OFFERED_STATES) };
-            execution.facts.insert(Fact::CrashPoints, ROUNDS.to_string());
-            execution.facts.insert(Fact::FaultPoints, (1..=ROUNDS).map(|nth| point(nth).to_string() + "\t").collect());
+            execution.facts.set(Fact::CrashPoints, &ROUNDS.into());
+            execution.facts.set(Fact::FaultPoints, &(1..=ROUNDS).map(point).collect());
         }
         Ok(execution)
     }

@@ -14,9 +14,9 @@ struct SlowGuardedTest;
 
 impl Runner for SlowGuardedTest {
     fn run(&mut self, schedule: &Schedule, limits: Limits) -> Result<Execution, Halt> {
-        let mut execution = Execution { facts: [(Fact::HasBody, String::new())].into(), ..Execution::default() };
+        let mut execution = Execution { facts: [Fact::HasBody].into_iter().collect(), ..Execution::default() };
         if !schedule.deviations.is_empty() {
-            execution.facts.insert(Fact::Suspects, Suspect { scope: 7, nanoseconds: 0 }.to_string());
+            execution.facts.set(Fact::Suspects, &vec![Suspect { scope: 7, nanoseconds: 0 }]);
             execution.status = FAILED;
         } else if limits.milliseconds < 5_000 {
             execution.end = End::TimedOut;

@@ -8,7 +8,7 @@ use crate::{
 };
 use delay_sim::{
     scenario::{Call, Scenario, Source, Status, Tempo, Text},
-    wire::{Fact, Limits, Schedule, Settings, mix},
+    wire::{Fact, Limits, RacingSteps, Schedule, Settings, mix},
 };
 use std::{collections::VecDeque, rc::Rc, time::Duration};
 
@@ -119,7 +119,7 @@ impl Runner for Queue {
         if run.calls.iter().all(|call| call.status != Status::Pending) {
             run.run_serially(scenario.racing_slots().end..run.slots.len());
         }
-        let facts = [Fact::HasBody, Fact::Raced].map(|fact| (fact, String::new())).into();
+        let facts = [Fact::HasBody.into(), Fact::Raced.with(&RacingSteps { first: 0, last: 0 })].into_iter().collect();
         Ok(Execution { facts, calls: run.calls, ..Execution::default() })
     }
 

@@ -9,7 +9,7 @@ use crate::{
 use delay_sim::{
     http::{BODY_BYTES_MAX, Message},
     scenario::{Call, Callable, Form, REQUESTS, Role, Scenario, Source, Status, Text},
-    wire::{Fact, Limits, Schedule, Settings, mix},
+    wire::{Fact, Limits, RacingSteps, Schedule, Settings, mix},
 };
 use std::{rc::Rc, time::Duration};
 
@@ -45,7 +45,7 @@ impl<F: Fn(Option<&[usize]>, u64) -> Vec<Call>> Runner for Service<F> {
             calls[slot].status = Status::NotBegun;
         }
         let status = i32::from(calls.iter().any(|call| call.source == Source::Failure)) << 8;
-        let facts = [Fact::HasBody, Fact::Raced].map(|fact| (fact, String::new())).into();
+        let facts = [Fact::HasBody.into(), Fact::Raced.with(&RacingSteps { first: 0, last: 0 })].into_iter().collect();
         Ok(Execution { status, facts, calls, ..Execution::default() })
     }
 

@@ -8,16 +8,16 @@ use crate::{
 };
 use delay_sim::{
     scenario::{Scenario, Tempo},
-    wire::{Fact, Limits, Pace, Schedule, Settings, Switch, delay},
+    wire::{Addresses, Fact, Learned, Limits, Pace, RacingSteps, Schedule, Settings, Suspect, Switch, delay},
 };
 use std::{collections::HashSet, time::Duration};
 
 const SIGSEGV: i32 = 11;
 const GUARD: u64 = 7;
-const SUSPECT: (Fact, &str) = (Fact::Suspects, "7:0:");
-const GIVES_UP: (Fact, &str) = (Fact::GivesUp, "0");
+const SUSPECT: fn() -> Learned = || Fact::Suspects.with(&vec![Suspect { scope: GUARD, nanoseconds: 0 }]);
+const GIVES_UP: fn() -> Learned = || Fact::GivesUp.with(&0);
 
-type Facts = &'static [(Fact, &'static str)];
+type Facts = &'static [fn() -> Learned];
 
 /// A test that fails with these `facts` under any deviation, unless its sleeps take real time.
 #[derive(Clone, Copy)]
@@ -39,7 +39,7 @@ impl Runner for Failing {
             _ if schedule.deviations.is_empty() || limits.pace != Pace::Virtual => (0, self.usual),
             _ => (self.status, self.facts),
         };
-        let facts = facts.iter().chain(&[(Fact::HasBody, "")]).map(|(fact, text)| (*fact, (*text).to_owned()));
+        let facts = facts.iter().map(|fact| fact()).chain([Fact::HasBody.into()]);
         Ok(Execution { status, facts: facts.collect(), ..Execution::default() })
     }
 
@@ -65,11 +65,11 @@ fn excuses() -> impl Iterator<Item = Excuse> {
 fn run_with_evidence(excuse: Excuse, status: i32, settings: &Settings) -> (Driver<Failing>, usize) {
     let facts: Facts = match excuse {
         Excuse::Timeout => &[SUSPECT],
-        Excuse::NoWait => &[(Fact::DoesNotWait, "")],
-        Excuse::IoError => &[(Fact::StopsAtIoError, "")],
-        Excuse::Race => &[(Fact::Raced, "")],
-        Excuse::Flavor => &[(Fact::IsConverted, "")],
-        Excuse::VirtualTime => &[(Fact::SkipsRealTime, "")],
+        Excuse::NoWait => &[|| Fact::DoesNotWait.into()],
+        Excuse::IoError => &[|| Fact::StopsAtIoError.into()],
+        Excuse::Race => &[|| Fact::Raced.with(&RacingSteps { first: 0, last: 0 })],
+        Excuse::Flavor => &[|| Fact::IsConverted.into()],
+        Excuse::VirtualTime => &[|| Fact::SkipsRealTime.into()],
         Excuse::NoTimeout => unreachable!("its evidence is the stack of a real test"),
     };
     let serial = Scenario { race: 1, serial: Some((Vec::new(), Tempo::Settled)), ..Scenario::default() };
@@ -97,11 +97,16 @@ fn each_reason_has_its_count_and_an_example_that_fails_again() {
 
 #[test]
 fn a_task_that_is_late_before_the_first_connection_is_checked_in_real_time() {
-    let facts: Facts = &[(Fact::IsLate, "19"), (Fact::UsesServer, "")];
+    let facts: Facts = &[|| Fact::IsLate.with(&19), || Fact::UsesServer.into()];
     for (facts, is_checked) in [(facts, true), (&facts[..1], false), (&facts[1..], false)] {
         let mut driver = Driver::new(Failing { facts, ..PLAIN }, Budget::default());
         driver.run_to_end(&delayed_at(0, &settings())).unwrap();
-        assert_eq!(driver.set_aside.counts() == [(Excuse::VirtualTime, 1)].into(), is_checked, "{facts:?}");
+        assert_eq!(
+            driver.set_aside.counts() == [(Excuse::VirtualTime, 1)].into(),
+            is_checked,
+            "{:?}",
+            Vec::from_iter(facts.iter().map(|it| it()))
+        );
     }
 }
 
@@ -117,9 +122,10 @@ fn no_reason_excuses_a_fatal_signal_or_a_replay() {
 
 #[test]
 fn a_timeout_is_a_guard_only_with_evidence() {
-    let gives_up = Failing { facts: &[SUSPECT, GIVES_UP, (Fact::IsLate, "100")], ..PLAIN };
-    let goes_on = Failing { facts: &[SUSPECT, (Fact::IsLate, "5000")], ..PLAIN };
-    let (cuts_work, fails_elsewhere): (Facts, Facts) = (&[(Fact::ProbeCutsWork, "")], &[(Fact::Panic, "9,")]);
+    let gives_up = Failing { facts: &[SUSPECT, GIVES_UP, || Fact::IsLate.with(&100)], ..PLAIN };
+    let goes_on = Failing { facts: &[SUSPECT, || Fact::IsLate.with(&5000)], ..PLAIN };
+    let (cuts_work, fails_elsewhere): (Facts, Facts) =
+        (&[|| Fact::ProbeCutsWork.into()], &[|| Fact::Panic.with(&Addresses(vec![9]))]);
     let cases = [
         ("it gives up", gives_up, true),
         (
@@ -129,11 +135,11 @@ fn a_timeout_is_a_guard_only_with_evidence() {
         ),
         ("it gives up on work that has begun", Failing { probe: (FAILED, cuts_work), ..gives_up }, true),
         ("it copes with one expiry", Failing { probe: (0, &[]), ..gives_up }, false),
-        ("the timer expires in any case", Failing { usual: &[(Fact::Fired, "7 ")], ..gives_up }, false),
-        ("it gives up on a long pause", Failing { facts: &[GIVES_UP, (Fact::IsLate, "101")], ..PLAIN }, true),
+        ("the timer expires in any case", Failing { usual: &[|| Fact::Fired.with(&vec![GUARD])], ..gives_up }, false),
+        ("it gives up on a long pause", Failing { facts: &[GIVES_UP, || Fact::IsLate.with(&101)], ..PLAIN }, true),
         (
             "the timeout shows a hang",
-            Failing { facts: &[(Fact::GivesUp, "5000000000"), (Fact::IsLate, "101")], ..PLAIN },
+            Failing { facts: &[|| Fact::GivesUp.with(&5_000_000_000), || Fact::IsLate.with(&101)], ..PLAIN },
             false,
         ),
         ("it tidies up first", goes_on, true),

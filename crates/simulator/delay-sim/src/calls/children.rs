@@ -50,7 +50,7 @@ fn guard_children(sim: &mut Sim) -> Start {
 /// The same in a run outside the simulation. Does nothing for any other call that is not simulated.
 fn guard_plain_children() -> Option<Start> {
     guard::is_outside_simulation().then(|| {
-        guard::learn(Fact::HasChildren);
+        guard::learn(Fact::HasChildren.with(&Vec::new()));
         guard::children::prepare()
     })
 }
@@ -85,7 +85,7 @@ impl Sim {
     /// # Safety
     /// `id` is null, or can be read after a `call` that returns 0.
     unsafe fn start_child(&mut self, id: *const i32, why: &str, call: impl FnOnce() -> i32) -> i32 {
-        self.scheduler.facts.learn_item(Fact::HasChildren, why);
+        self.scheduler.facts.push_new(Fact::HasChildren, &why.to_owned());
         programs::starts_foreign_child(self);
         self.before_child_use();
         if self.devices.kernel.has_released_a_free_port() && !self.outside.access.has_real_ports {
@@ -108,7 +108,7 @@ impl Sim {
         let errno = errno();
         if is_delayed && result == 0 {
             if !stop(*id) {
-                self.scheduler.facts.learn(Fact::MissesChild, "");
+                self.scheduler.facts.learn(Fact::MissesChild);
             }
             let step = self.scheduler.steps;
             self.outside.children.stopped.push((*id, step));

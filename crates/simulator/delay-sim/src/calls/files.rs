@@ -470,7 +470,7 @@ wrap! {
         let result = statx::real(directory, path, flags, mask, status);
         if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) {
             sim.epochs.file_times.translate(&mut *status, date);
-            if !sim.scheduler.is_incident && frames::site().is_direct() { sim.scheduler.facts.learn(Fact::ReadsFileTimes, ""); }
+            if !sim.scheduler.is_incident && frames::site().is_direct() { sim.scheduler.facts.learn(Fact::ReadsFileTimes); }
         }
         result
     }

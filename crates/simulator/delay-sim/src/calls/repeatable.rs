@@ -25,17 +25,14 @@ impl Sim {
     fn note_variable(&mut self, name: &str) {
         let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic());
         if is_plain && frames::site().caller != 0 && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
-            let names = self.scheduler.facts.text_mut(Fact::ReadsVariables);
-            if names.split(' ').all(|known| known != name) {
-                names.extend([" ", name]);
-            }
+            self.scheduler.facts.push_new(Fact::ReadsVariables, &name.to_owned());
         }
     }
 
     /// The program asks for random bytes. Returns whether they come from the kernel, and not from the seed.
     fn draws_real_bytes(&mut self) -> bool {
         if self.scheduler.limits.is_narrated {
-            self.scheduler.facts.learn(Fact::DrawsRandom, "");
+            self.scheduler.facts.learn(Fact::DrawsRandom);
         }
         self.epochs.draws_fresh_bytes(&mut self.scheduler.facts)
     }
@@ -46,9 +43,9 @@ impl Sim {
         // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
         let site = call.site;
         if is_date(clock) && site.own != 0 {
-            self.scheduler.facts.learn(Fact::ReadsDate, "");
+            self.scheduler.facts.learn(Fact::ReadsDate);
         } else if site.is_direct() {
-            self.scheduler.facts.learn(Fact::MeasuresTime, "");
+            self.scheduler.facts.learn(Fact::MeasuresTime);
         }
         let is_slow = self.scheduler.is_incident || site.is_direct() || self.scheduler.is_rereading();
         self.scheduler.clock.pass(if is_slow { 1000 } else { 0 });
@@ -83,7 +80,7 @@ wrap! {
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
         if flags & libc::GRND_INSECURE == 0 && sim.draws_real_bytes() { return getrandom::real(buffer, length, flags); }
         if flags & libc::GRND_INSECURE != 0 && frames::site().own != 0 && sim.programs.child().is_none() {
-            sim.scheduler.facts.learn(Fact::DrawsHashKeys, "");
+            sim.scheduler.facts.learn(Fact::DrawsHashKeys);
         }
         fill(sim, buffer, length)
     }
@@ -113,7 +110,7 @@ wrap! {
     }
 
     fn sched_getaffinity(sim, process: i32, bytes: usize, set: *mut libc::cpu_set_t) -> i32 {
-        if frames::site().is_direct() { sim.scheduler.facts.learn(Fact::CountsProcessors, ""); }
+        if frames::site().is_direct() { sim.scheduler.facts.learn(Fact::CountsProcessors); }
         set.cast::<u8>().write_bytes(0, bytes);
         set.cast::<u8>().write_bytes((1 << PROCESSORS) - 1, bytes.min(1));
         0

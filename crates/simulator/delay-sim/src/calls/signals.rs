@@ -77,7 +77,7 @@ pub(super) fn race_with_ready_threads(sim: &mut Sim, program: usize) {
     if let Some(entry) = log.last_step.filter(|_| is_ready).map(|at| &mut log.entries[at as usize]) {
         entry.meet_rival(step + 1);
         entry.relevance = Relevance::Baseline;
-        sim.scheduler.facts.learn(Fact::Overlaps, "");
+        sim.scheduler.facts.learn(Fact::Overlaps);
     }
 }
 

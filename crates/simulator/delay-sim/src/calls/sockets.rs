@@ -182,11 +182,11 @@ impl Sim {
             _ => return Err(if me.is_v6 { libc::EINVAL } else { libc::EAFNOSUPPORT }),
         };
         if self.devices.hosts.route(me.host, address.ip()) != Some(me.host) {
-            self.scheduler.facts.learn(Fact::Unreachable, &address.to_string());
+            self.scheduler.facts.set_once(Fact::Unreachable, &address.to_string());
             return Err(libc::EADDRNOTAVAIL);
         }
         if address.port() != 0 {
-            self.scheduler.facts.learn_item(Fact::Binds, &Address::Tcp(address).binding());
+            self.scheduler.facts.push_new(Fact::Binds, &Address::Tcp(address).binding());
             return self.devices.kernel.now(self.scheduler).bind(socket, address);
         }
         self.devices.kernel.as_it_is(self.scheduler).seekers.push(socket);

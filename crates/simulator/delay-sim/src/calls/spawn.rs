@@ -108,7 +108,7 @@ impl Request {
         let is_known = |it: &FileAction| !matches!(it, FileAction::Copy { to: 3.., .. });
         match &executable.obstacle {
             _ if sim.scheduler.schedule.settings.keeps_real(&executable.origin.name) => {
-                Err(crate::wire::executable::IS_KEPT_REAL)
+                Err("is among the `real-binaries`")
             }
             Some(why) => Err(why),
             None if count != actions.len() || !actions.iter().all(is_known) => {
@@ -175,7 +175,7 @@ impl Request {
             is_reaped: false,
             resources: Resources::default(),
         });
-        sim.scheduler.facts.learn_item(Fact::HasPrograms, &executable.origin.name);
+        sim.scheduler.facts.push_new(Fact::HasPrograms, &executable.origin.name);
         sim.scheduler.history.log.is_open |= !sim.scheduler.facts.has(Fact::HasRuntime);
         sim.scheduler.clock.pass(START_TIME);
         prepare_checks_of_memory(sim, image);
@@ -240,7 +240,7 @@ fn prepare_checks_of_memory(sim: &mut Sim, image: Image) {
     sim.memory.trust(|| image.range());
     sim.memory.trust(frames::image);
     if let Some(place) = image.executable.assembly.as_ref().filter(|_| sim.memory.has_model()) {
-        sim.scheduler.facts.learn(Fact::RunsAssembly, place);
+        sim.scheduler.facts.set_once(Fact::RunsAssembly, place);
         sim.memory.stop_model();
         announce_checks(sim.memory);
     }

@@ -24,7 +24,7 @@ use crate::{
         incident::{Faults, LOSES_WRITE},
         nodes,
     },
-    wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Site, Switch},
+    wire::{Disruption, Effect, Fact, Fault, MILLISECOND, Relevance, Site, SocketType, SocketUse, Switch},
 };
 use libc::{iovec, msghdr};
 
@@ -41,14 +41,14 @@ pub(crate) struct Transfer<'a> {
 /// std's functions for different types of socket have the same machine code, so a report cannot tell them apart by their addresses.
 fn note_socket_type(sim: &mut Sim, fd: i32) {
     if sim.scheduler.limits.is_narrated {
-        let name = match sim.devices.kernel.socket(fd) {
-            Some(socket) if sim.devices.kernel.sockets[socket].is_stream() => "TcpStream",
-            Some(_) => "UdpSocket",
-            None if is_datagram_socket(fd) => "UnixDatagram",
-            None => "UnixStream",
+        let socket_type = match sim.devices.kernel.socket(fd) {
+            Some(socket) if sim.devices.kernel.sockets[socket].is_stream() => SocketType::TcpStream,
+            Some(_) => SocketType::UdpSocket,
+            None if is_datagram_socket(fd) => SocketType::UnixDatagram,
+            None => SocketType::UnixStream,
         };
         let stack = sim.scheduler.me().origin.stack;
-        sim.scheduler.facts.learn_item(Fact::SocketTypes, &format!("{stack} {name}"));
+        sim.scheduler.facts.push_new(Fact::SocketTypes, &SocketUse { stack, socket_type });
     }
 }
 
@@ -92,7 +92,7 @@ impl Transfer<'_> {
         };
         let alternative = self.sim.scheduler.choose_with_relevance(site, &outcomes, relevance);
         let iov_len = [whole / 2, 1, whole - 1][alternative.checked_sub(1)? as usize];
-        self.sim.scheduler.facts.learn(Fact::HasShortIo, "");
+        self.sim.scheduler.facts.learn(Fact::HasShortIo);
         self.sim.scheduler.history.set_effect(Effect::ShortIo);
         self.sim.devices.kernel.now(self.sim.scheduler).signal_again(fd, events);
         Some(iovec { iov_len, ..*first })

@@ -37,7 +37,7 @@ impl Children {
     pub(crate) fn may_race_with_child(&mut self, scheduler: &mut Scheduler) {
         if let Some(step) = self.unawaited.take() {
             scheduler.history.log.set_offer(step, Offer::Made);
-            scheduler.facts.learn(Fact::Overlaps, "");
+            scheduler.facts.learn(Fact::Overlaps);
         }
     }
 
@@ -57,7 +57,7 @@ impl Children {
             return false;
         };
         if !scheduler.facts.has(Fact::HasLateChild) {
-            scheduler.facts.learn(Fact::HasLateChild, "");
+            scheduler.facts.learn(Fact::HasLateChild);
             scheduler.note(Kind::Note, site, 0, "sleeps, and the child process stays delayed".to_owned());
         }
         true

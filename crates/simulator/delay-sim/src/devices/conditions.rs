@@ -19,9 +19,9 @@ impl Conditions {
         }
     }
 
-    /// The text of `Fact::Conditions`, if any line was evaluated.
-    pub(crate) fn evaluations(&self) -> Option<String> {
-        let items = self.held_after.iter().map(|(text, step)| Evaluation::new(text, *step).to_string() + "\t");
+    /// The value of `Fact::Conditions`, if any line was evaluated.
+    pub(crate) fn evaluations(&self) -> Option<Vec<Evaluation>> {
+        let items = self.held_after.iter().map(|(text, step)| Evaluation::new(text, *step));
         (!self.held_after.is_empty()).then(|| items.collect())
     }
 }

@@ -87,7 +87,7 @@ impl FaultPoints {
             return None;
         }
         let text = format!("crashes with {}", hosts.nodes[host - 1]);
-        scheduler.facts.learn(Fact::MayCrash, "");
+        scheduler.facts.learn(Fact::MayCrash);
         let generation = disk.generation;
         if let Some((step, _)) = self.last.remove(&host).filter(|last| last.1 == generation) {
             // This leaves it one alternative.
@@ -158,25 +158,25 @@ impl FaultPoints {
         Some((outcome as usize).min(outcomes - 1))
     }
 
-    /// The text of [`Fact::FaultPoints`].
-    pub(crate) fn fault_points(&self, scheduler: &Scheduler) -> Option<String> {
+    /// The value of [`Fact::FaultPoints`].
+    pub(crate) fn fault_points(&self, scheduler: &Scheduler) -> Option<Vec<FaultPoint>> {
         let (entries, mut seen) = (&scheduler.history.log.entries[scheduler.history.log.set_up..], BTreeMap::new());
-        let text = |&Point { step, fault, lines, shape }: &Point| {
+        let offered = |&Point { step, fault, lines, shape }: &Point| {
             let entry = entries.get(entries.partition_point(|entry| entry.step < step));
             let entry = entry.filter(|it| it.step == step && it.kind == Kind::Choice && it.alternatives > 0)?;
             let place = entry.place_before()?;
             let alike: &mut u32 = seen.entry((place, lines, (entry.alternatives > 1).then_some(shape))).or_default();
             *alike += 1;
             let deviation = scheduler.deviation(entry, entry.alternatives.into());
-            Some(FaultPoint { fault, place, nth: *alike, deviation }.to_string() + "\t")
+            Some(FaultPoint { fault, place, nth: *alike, deviation })
         };
-        Some(self.points.iter().filter_map(text).collect::<String>()).filter(|text| !text.is_empty())
+        Some(self.points.iter().filter_map(offered).collect::<Vec<_>>()).filter(|points| !points.is_empty())
     }
 
-    /// The text of [`Fact::CrashPoints`].
-    pub(crate) fn crash_points(&self, scheduler: &Scheduler) -> Option<String> {
+    /// The value of [`Fact::CrashPoints`].
+    pub(crate) fn crash_points(&self, scheduler: &Scheduler) -> Option<u64> {
         let is_explored = |point: &&Point| point.fault == Fault::Crash && scheduler.history.log.is_explored(point.step);
-        Some(self.points.iter().filter(is_explored).count()).filter(|all| *all > 0).map(|all| all.to_string())
+        Some(self.points.iter().filter(is_explored).count() as u64).filter(|all| *all > 0)
     }
 }
 
@@ -185,5 +185,5 @@ pub(crate) fn learn_crash_states(scheduler: &mut Scheduler, states: usize) {
     let Some(taken) = scheduler.history.taken.last() else { return };
     let mut crash = Branch { after: scheduler.history.taken.len() - 1, deviation: taken.deviation.clone() };
     crash.deviation.alternative = states as u32;
-    scheduler.facts.learn_item(Fact::Crashes, &crash.to_string());
+    scheduler.facts.push_new(Fact::Crashes, &crash);
 }

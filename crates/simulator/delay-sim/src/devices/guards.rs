@@ -181,7 +181,7 @@ impl Guards {
         // The hooks hold back the work beside a `timeout` or in a `select!`. Beside another `Sleep`, the work has begun if there
         // was any call but the poll of that `Sleep`.
         if !timer.is_timeout && self.progress(scheduler.who()).calls_since_new_sleep > 1 {
-            scheduler.facts.learn(Fact::ProbeCutsWork, "");
+            scheduler.facts.learn(Fact::ProbeCutsWork);
         }
         scheduler.clock.jump_to(deadline);
         true
@@ -218,7 +218,7 @@ impl Guards {
 
     pub(crate) fn times_out(&mut self, scheduler: &mut Scheduler, timer: Timer) {
         if self.has_lateness && self.fired.insert(timer.scope) {
-            scheduler.facts.text_mut(Fact::Fired).extend([timer.scope.to_string(), " ".to_owned()]);
+            scheduler.facts.push(Fact::Fired, &timer.scope);
         }
         let Some(late) = scheduler.delays.late else { return };
         if timer.is_timeout {
@@ -253,15 +253,15 @@ impl Guards {
     }
 
     /// The latest expired timers that may only be guards. A sleep of another task is part of the program's behaviour.
-    fn suspects(&self, scheduler: &Scheduler, went_on: u32, inspects: bool) -> String {
+    fn suspects(&self, scheduler: &Scheduler, went_on: u32, inspects: bool) -> Vec<Suspect> {
         let is_suspect = |who: Who, expired @ &Expired { timer, .. }: &Expired| {
             let may_be_guard = (timer.is_timeout || who == scheduler.who()) && (timer.is_own_sleep || !inspects);
             timer.scope != 0 && (expired.is_unanswered(went_on) || may_be_guard)
         };
         let mut suspects: Vec<_> = self.expired.iter().filter(|(key, it)| is_suspect(key.0, it)).collect();
         suspects.sort_by_key(|(_, it)| Reverse(it.step));
-        let text = |it: &Expired| Suspect { scope: it.timer.scope, nanoseconds: it.nanoseconds }.to_string() + " ";
-        suspects.into_iter().take(SUSPECTS_MAX).map(|(_, it)| text(it)).collect()
+        let suspect = |it: &Expired| Suspect { scope: it.timer.scope, nanoseconds: it.nanoseconds };
+        suspects.into_iter().take(SUSPECTS_MAX).map(|(_, it)| suspect(it)).collect()
     }
 
     /// Whether the running task has not waited for the `late` one, in a way that is safe under the conditions of its test.
@@ -282,16 +282,15 @@ impl Guards {
         if yields.ignores_yield(scheduler, place)
             || scheduler.delays.late.is_some_and(|late| self.outruns(scheduler, late))
         {
-            scheduler.facts.learn(Fact::DoesNotWait, "");
+            scheduler.facts.learn(Fact::DoesNotWait);
         }
         let &mut Progress { went_on, inspects, frames_since_timeout, .. } = self.progress(scheduler.who());
         let unanswered = self.expired.values().filter(|it| it.is_unanswered(went_on));
         if let Some(nanoseconds) = unanswered.map(|it| it.nanoseconds).max() {
-            scheduler.facts.learn(Fact::GivesUp, &nanoseconds.to_string());
+            scheduler.facts.set_once(Fact::GivesUp, &nanoseconds);
         }
-        scheduler
-            .facts
-            .learn(Fact::Suspects, &self.suspects(scheduler, went_on, inspects && frames_since_timeout < place.depth));
+        let suspects = self.suspects(scheduler, went_on, inspects && frames_since_timeout < place.depth);
+        scheduler.facts.set_once(Fact::Suspects, &suspects);
     }
 
     /// The last step has set a sleep until `deadline`. It races with other timers, and could come too late for a later timeout.

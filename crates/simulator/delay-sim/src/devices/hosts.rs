@@ -215,10 +215,10 @@ impl Hosts {
 
     /// Makes it a failure if a node has exited with an error that the test has not read.
     pub(crate) fn judge_exits(&self, scheduler: &mut Scheduler) {
-        let counts = |exit: &&Exit| exit.counts_from <= scheduler.clock.now() || scheduler.facts.end == End::Deadlock;
+        let counts = |exit: &&Exit| exit.counts_from <= scheduler.clock.now() || scheduler.end == End::Deadlock;
         if let Some(exit) = self.unread_exits.values().filter(counts).min_by_key(|exit| exit.entry) {
             scheduler.history.log.entries[exit.entry].kind = Kind::Fatal;
-            scheduler.facts.learn(Fact::NodeExits, "");
+            scheduler.facts.learn(Fact::NodeExits);
         }
     }
 
@@ -248,7 +248,7 @@ impl Hosts {
         }
         let host = self.route(me.host, address.ip());
         if host.is_none() {
-            scheduler.facts.learn(Fact::Unreachable, &address.to_string());
+            scheduler.facts.set_once(Fact::Unreachable, &address.to_string());
         }
         Ok(kernel.with_owner(me.is_stream(), Endpoint::destination(host.ok_or(libc::ENETUNREACH)?, address)))
     }

@@ -136,7 +136,7 @@ impl Tasks {
     }
 
     pub(crate) fn task_ends(&self, scheduler: &mut Scheduler, id: u64) {
-        scheduler.facts.learn(Fact::HasTasks, "");
+        scheduler.facts.learn(Fact::HasTasks);
         if let Some(task) = self.processes.get(&id) {
             scheduler.processes[*task].has_ended = true;
         }
@@ -206,12 +206,12 @@ impl Tasks {
     }
 
     pub(crate) fn judge_panics(&self, scheduler: &mut Scheduler) {
-        let is_stuck = scheduler.facts.end == End::Deadlock;
+        let is_stuck = scheduler.end == End::Deadlock;
         let most = if scheduler.has(Switch::AllTaskPanics) { usize::MAX } else { 1 };
         let panics = self.unjoined_panics.values().filter(|(_, counts)| *counts || is_stuck);
-        let callers: Vec<String> = panics.take(most).map(|(caller, _)| caller.to_string()).collect();
+        let callers: Vec<u32> = panics.take(most).map(|(caller, _)| *caller).collect();
         if !callers.is_empty() && !scheduler.has(Switch::NoTaskPanics) {
-            scheduler.facts.learn(Fact::UnjoinedPanic, &callers.join(" "));
+            scheduler.facts.set_once(Fact::UnjoinedPanic, &callers);
         }
     }
 }

@@ -64,13 +64,13 @@ impl Yields {
         if site.own == 0 {
             return false;
         }
-        scheduler.facts.learn(Fact::UsesBudget, "");
+        scheduler.facts.learn(Fact::UsesBudget);
         let Some(poll) = self.present_poll(scheduler) else { return false };
         // Within one call of a dependency, the first resource stands for all.
         let is_first = std::mem::replace(&mut poll.line, site.own) != site.own || site.caller == site.own;
         let yields = is_first && scheduler.choose(site, &["has used up its cooperative budget, and yields"]) > 0;
         if yields {
-            scheduler.facts.learn(Fact::Yields, "");
+            scheduler.facts.learn(Fact::Yields);
             scheduler.history.set_effect(Effect::Yield);
             let poll = self.polls.entry(scheduler.who()).or_default();
             (poll.exhausted_at, poll.is_by_hand) = (Some(scheduler.steps), poll.waker != 0 && poll.waker != waker);

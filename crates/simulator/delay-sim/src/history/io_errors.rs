@@ -7,8 +7,8 @@
 //!
 //! Only the first panic after an error is judged, since later ones may follow from it. A hang without a panic is always a finding.
 
-use super::{BODY, Who, facts::Facts, table::Table};
-use crate::wire::{End, Fact};
+use super::{BODY, Who, table::Table};
+use crate::wire::{End, Fact, Facts};
 use std::collections::BTreeMap;
 
 /// Stacks hold the calls in the user's code, outermost first. A *depth* is the length of a common beginning of two stacks.
@@ -98,8 +98,8 @@ impl IoErrors {
     }
 
     /// The execution is over. If the test has failed without a panic, it has returned an error or ended its process.
-    pub(crate) fn judge_at_end(&mut self, facts: &mut Facts) {
-        if !matches!(facts.end, End::Deadlock | End::Cut) {
+    pub(crate) fn judge_at_end(&mut self, end: End, facts: &mut Facts) {
+        if !matches!(end, End::Deadlock | End::Cut) {
             self.judge((BODY, 0), facts, |caller| caller.base.unwrap_or(0));
         }
     }
@@ -108,7 +108,7 @@ impl IoErrors {
         let caller = self.callers.get(&who);
         let has_gone_on = caller.is_some_and(|it| it.read_at.is_some_and(|depth| depth <= failing_depth(it)));
         if self.errno.take().is_some() && !has_gone_on {
-            facts.learn(Fact::StopsAtIoError, "");
+            facts.learn(Fact::StopsAtIoError);
         }
     }
 }

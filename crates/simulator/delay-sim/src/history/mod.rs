@@ -1,7 +1,6 @@
 //! Records what an execution has done so far, and which of its steps race. The scheduler writes this record, and `report/` reads it.
 //! Start with `log.rs`, the list of steps. `races.rs` finds the races among those steps.
 
-pub(crate) mod facts;
 mod io_errors;
 pub(crate) mod labels;
 pub(crate) mod log;

@@ -179,7 +179,7 @@ fn take_step(request: Request<'_>) -> Option<u128> {
     }
     let is_weak = bare_call.is_some() && ordering(request.orderings[0]) != Ordering::SeqCst;
     if is_weak && call.site.is_direct() && log.last_step.is_some() {
-        sim.scheduler.facts.learn(Fact::HasWeakAtomics, "");
+        sim.scheduler.facts.learn(Fact::HasWeakAtomics);
     }
     let stale = request.complete(&mut sim, bare_call);
     if sim.scheduler.me().pauses_after {

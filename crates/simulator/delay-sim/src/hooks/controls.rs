@@ -97,8 +97,7 @@ impl Sim {
 
 /// The test calls `explore_from_here`.
 fn end_set_up(sim: &mut Sim) {
-    let step = sim.scheduler.limits.is_narrated.then(|| sim.scheduler.steps.to_string());
-    sim.scheduler.facts.set(Fact::SkipsSetUp, step.unwrap_or_default());
+    sim.scheduler.facts.set(Fact::SkipsSetUp, &sim.scheduler.steps);
     sim.scheduler.narrate_act(Act::Explore, 0, frames::site(), String::new);
     sim.scheduler.history.log.explore_from_here();
     sim.scheduler.budgets.applicable.clear();
@@ -125,7 +124,7 @@ fn add_node(sim: &mut Sim, name: &str) -> bool {
     let is_new = sim.devices.hosts.add(name);
     if is_new {
         sim.files.make_room_for_node();
-        sim.scheduler.facts.learn_item(Fact::HasNodes, name);
+        sim.scheduler.facts.push_new(Fact::HasNodes, &name.to_owned());
         sim.devices.outages.apply(sim.scheduler, &mut sim.devices.kernel, &sim.devices.hosts);
     }
     is_new

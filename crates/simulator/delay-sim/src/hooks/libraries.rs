@@ -50,7 +50,7 @@ pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool
             }
         }
         LibraryHook::SharesApp => {
-            sim.scheduler.facts.learn(Fact::SharesApp, "");
+            sim.scheduler.facts.learn(Fact::SharesApp);
             return !sim.scheduler.has(Switch::AsWritten);
         }
         LibraryHook::HandsOver => sim.devices.handlers.hands_over(sim.scheduler, text),

@@ -39,10 +39,12 @@ extern "C" fn delay_sim_skip_calls(first: usize, end: usize) -> usize {
     in_simulation(|sim| sim.devices.race.skip_callables(first, end))
 }
 
-/// Sets [`Fact::OpenCall`].
+/// Sets [`Fact::OpenCall`]. An empty name says that the call has returned.
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_set_open_call(name: Slice) {
-    in_simulation(|sim| sim.scheduler.facts.set(Fact::OpenCall, name.as_str().to_owned()));
+    in_simulation(|sim| {
+        sim.scheduler.facts.replace(Fact::OpenCall, Some(name.as_str().to_owned()).filter(|it| !it.is_empty()));
+    });
 }
 
 /// Returns the number of racing callers, or 0 if the calls are to run as under `cargo test`.

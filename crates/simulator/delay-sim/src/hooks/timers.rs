@@ -38,17 +38,17 @@ impl Sim {
     pub(super) fn hear_timer(&mut self, hook: hook::Timer) -> bool {
         match hook {
             hook::Timer::IsMade => {
-                self.scheduler.facts.learn(Fact::UsesTime, "");
+                self.scheduler.facts.learn(Fact::UsesTime);
                 self.devices.guards.makes_sleep(self.scheduler);
             }
             hook::Timer::IsPolled(sleep) => {
-                self.scheduler.facts.learn(Fact::UsesTime, "");
+                self.scheduler.facts.learn(Fact::UsesTime);
                 self.scheduler.me().sleep = sleep;
                 if self.scheduler.finds_overlaps()
                     && !self.scheduler.facts.has(Fact::HasOwnTimer)
                     && frames::site().is_direct()
                 {
-                    self.scheduler.facts.learn(Fact::HasOwnTimer, "");
+                    self.scheduler.facts.learn(Fact::HasOwnTimer);
                 }
                 return self.scheduler.schedule.settings.has_lateness() || self.devices.measurement().is_some();
             }

@@ -134,14 +134,14 @@ impl Sim {
             *id = task_id(self.scheduler, *id);
         }
         if let Some(caller) = self.devices.tasks.overdue_panic(self.scheduler) {
-            self.scheduler.facts.learn(Fact::UnjoinedPanic, &caller.to_string());
+            self.scheduler.facts.set_once(Fact::UnjoinedPanic, &vec![caller]);
             self.end(End::Exit, "");
         }
         let Self { scheduler, devices, .. } = self;
         match hook {
             hook::Task::Runs(id) => {
                 if scheduler.is_body() {
-                    scheduler.facts.learn(Fact::BodyRunsTasks, "");
+                    scheduler.facts.learn(Fact::BodyRunsTasks);
                 }
                 devices.begin_poll(scheduler, id);
                 scheduler.narrate_poll(id, frames::stack);
@@ -192,17 +192,17 @@ impl Sim {
         match hook {
             hook::Runtime::IsForTest { cannot_convert } => {
                 if cannot_convert {
-                    scheduler.facts.learn(Fact::CannotConvert, "");
+                    scheduler.facts.learn(Fact::CannotConvert);
                 }
                 scheduler.clock.align();
                 (devices.tasks.is_tokio_test, scheduler.clock.is_held) = (true, true);
             }
             hook::Runtime::MayConvert if scheduler.has(Switch::AsWritten) => {
-                scheduler.facts.learn(Fact::MayConvert, "");
+                scheduler.facts.learn(Fact::MayConvert);
                 return false;
             }
             hook::Runtime::MayConvert => {
-                scheduler.facts.learn(Fact::IsConverted, "");
+                scheduler.facts.learn(Fact::IsConverted);
                 devices.tasks.is_converting = true;
             }
             hook::Runtime::IsConfigured { stack_bytes, workers } => {
@@ -214,7 +214,7 @@ impl Sim {
             }
             hook::Runtime::IsBuilt => {
                 let host = scheduler.me().host;
-                scheduler.facts.learn(Fact::HasRuntime, "");
+                scheduler.facts.learn(Fact::HasRuntime);
                 scheduler.workloads.builds_runtime(host);
                 scheduler.history.log.is_open = true;
             }
@@ -235,19 +235,19 @@ impl Sim {
                     self.body_returns();
                 }
             }
-            hook::Runtime::IsMeasured => scheduler.facts.learn(Fact::ReadsMetrics, ""),
+            hook::Runtime::IsMeasured => scheduler.facts.learn(Fact::ReadsMetrics),
             hook::Runtime::WillPause if scheduler.facts.has(Fact::IsConverted) => {
-                scheduler.facts.learn(Fact::PausesTime, "");
+                scheduler.facts.learn(Fact::PausesTime);
                 self.end(End::Exit, "")
             }
-            hook::Runtime::WillPause | hook::Runtime::IsPaused => scheduler.facts.learn(Fact::PausesTime, ""),
+            hook::Runtime::WillPause | hook::Runtime::IsPaused => scheduler.facts.learn(Fact::PausesTime),
         }
         true
     }
 
     /// Whether a `select!` has to begin with another of its `branches` than the `first` that tokio has drawn.
     fn skips_first_branch(&mut self, first: u32, branches: u32) -> bool {
-        self.scheduler.facts.learn(Fact::Selects, "");
+        self.scheduler.facts.learn(Fact::Selects);
         let Limits { is_narrated, forced_select, .. } = self.scheduler.limits;
         let log = &self.scheduler.history.log;
         if !is_narrated || !log.is_open || !log.has_room() {

@@ -93,7 +93,7 @@ impl Memory {
     /// Turns off the checks that cannot be trusted, when libtest starts the test. Returns false if the build lacks their hooks.
     pub(crate) fn begin_test(&mut self, scheduler: &mut Scheduler) -> bool {
         if self.quarantine.is_some() && self.frees < FREES_OF_LIBTEST_MIN {
-            scheduler.facts.learn(Fact::HasOtherAllocator, "");
+            scheduler.facts.learn(Fact::HasOtherAllocator);
             (self.trusted, self.quarantine) = (Some(Vec::new()), None);
         }
         if scheduler.facts.has(Fact::RunsAssembly) {
@@ -104,7 +104,7 @@ impl Memory {
 
     /// A program with an allocator of its own starts, so from now on the heap is not checked for data races.
     pub(crate) fn distrust_heap(&mut self, scheduler: &mut Scheduler) {
-        scheduler.facts.learn(Fact::HasOtherAllocator, "");
+        scheduler.facts.learn(Fact::HasOtherAllocator);
         self.trusted.get_or_insert_default();
     }
 
@@ -141,7 +141,7 @@ impl Memory {
     /// Reports the number of plain accesses as `Fact::CheckedAccesses`. Without that fact, `--check-memory` makes the result `OPEN`.
     pub(crate) fn report_count(&self, scheduler: &mut Scheduler) {
         if self.accesses > 0 {
-            scheduler.facts.set(Fact::CheckedAccesses, self.accesses.to_string());
+            scheduler.facts.set(Fact::CheckedAccesses, &self.accesses);
         }
     }
 
@@ -237,7 +237,7 @@ impl Memory {
             model.shadow.forget_read(range, model.threads.now());
             if is_reported {
                 self.has_new_race = false;
-                scheduler.facts.forget(Fact::DataRace);
+                scheduler.facts.replace(Fact::DataRace, None);
                 scheduler.history.log.evidence.retain(|(_, entry, _)| entry.kind == Kind::MissedStore);
             }
         }
@@ -272,7 +272,7 @@ impl Memory {
                 self.evidence.explain_stale_read(scheduler, threads, (store, thread), ordering);
             }
         }
-        scheduler.facts.learn(Fact::ReadsStale, &culprit.to_string());
+        scheduler.facts.set_once(Fact::ReadsStale, &culprit);
         Some((age, word.stores[age].value))
     }
 
@@ -390,7 +390,7 @@ impl Memory {
             return Ok(false);
         }
         self.has_new_race = true;
-        scheduler.facts.set(Fact::DataRace, Culprit { address, thread, epoch, writes: access.writes() }.to_string());
+        scheduler.facts.set(Fact::DataRace, &Culprit { address, thread, epoch, writes: access.writes() });
         if scheduler.limits.watched.epoch != 0 {
             self.evidence.show_culprit(scheduler, self.model.as_ref().map(|model| model.threads.clock()));
             let witness = self.evidence.witness(scheduler, address, action);

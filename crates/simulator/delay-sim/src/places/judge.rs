@@ -6,7 +6,7 @@ use super::{
     view::{Extent, Node, Wanted},
     walk::Entry,
 };
-use crate::wire::{Fact, mix_bytes};
+use crate::wire::{Fact, FactName, Learned, mix_bytes};
 use std::{
     collections::BTreeMap,
     fs,
@@ -89,7 +89,7 @@ struct Progress {
     starts: usize,
     has_started_child: bool,
     /// The facts that have been reported to cargo-delay.
-    told: Vec<Fact>,
+    told: Vec<FactName>,
 }
 
 /// Applies the rules during one execution.
@@ -100,7 +100,7 @@ pub(crate) struct Judge {
     /// Returns whether a real child, or a descendant of one, still exists.
     has_children: fn() -> bool,
     /// Reports a fact at once, since the execution may be killed.
-    tell: fn(Fact, &str),
+    tell: fn(Learned),
     progress: Mutex<Progress>,
 }
 
@@ -114,7 +114,7 @@ fn with_ending_of(path: &[u8], real: PathBuf) -> PathBuf {
 }
 
 impl Judge {
-    pub(crate) fn new(places: Places, has_children: fn() -> bool, tell: fn(Fact, &str)) -> Self {
+    pub(crate) fn new(places: Places, has_children: fn() -> bool, tell: fn(Learned)) -> Self {
         let inverse = |(path, node): (&PathBuf, &Node)| match node {
             Node::Sparse(private) | Node::Whole(private) => Some((private.clone(), path.clone())),
             Node::Hole => None,
@@ -127,13 +127,19 @@ impl Judge {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reports each of these `facts` to cargo-delay, unless this execution has reported it already. `path` becomes the text of the fact.
-    pub(crate) fn learn(&self, facts: &[Fact], path: &Path) {
-        for fact in facts {
-            if !self.progress().told.contains(fact) {
-                self.progress().told.push(*fact);
-                (self.tell)(*fact, &self.places.shown(path));
-            }
+    /// Reports a `fact` to cargo-delay, unless this execution has reported it already.
+    pub(crate) fn learn(&self, fact: impl Into<Learned>) {
+        let fact = fact.into();
+        if !self.progress().told.contains(&fact.name()) {
+            self.progress().told.push(fact.name());
+            (self.tell)(fact);
+        }
+    }
+
+    /// The same for a `fact` whose value is a `path`. Only the first path is made readable, since the test may change very many.
+    fn learn_path(&self, fact: Fact<String>, path: &Path) {
+        if !self.progress().told.contains(&fact.name()) {
+            self.learn(fact.with(&self.places.shown(path)));
         }
     }
 
@@ -174,7 +180,7 @@ impl Judge {
             && matches!(entry, Err(libc::ENOENT) | Ok(Some(Entry { kind: None, .. })))
             && self.is_in_build(path)
         {
-            self.learn(&[Fact::MissesBuildPath], &path_of(path));
+            self.learn_path(Fact::MissesBuildPath, &path_of(path));
         }
         let Some(mut entry) = entry.map_err(Denial::Error)? else { return Ok(None) };
         if access.effect == Effect::Lists && matches!(self.places.view.nodes.get(&entry.path), Some(Node::Sparse(_))) {
@@ -222,19 +228,21 @@ impl Judge {
     /// Returns whether a call with this `effect` may change the real file of an `entry`, and notes that the change is about to happen.
     fn allows_real_change(&self, entry: &Entry, effect: Effect) -> bool {
         let has_other_names = || entry.real.metadata().is_ok_and(|it| it.nlink() > 1);
-        let facts: &[Fact] = match self.places.of(&entry.path) {
-            Place::Temporary => &[],
+        match self.places.of(&entry.path) {
+            Place::Temporary => {}
             // The file may be a hard link to one of the user's files, which a write would change too.
             Place::Disposable if effect == Effect::Writes && !self.is_all_disposable() && has_other_names() => {
                 return false;
             }
-            Place::Disposable => &[Fact::SharesFiles, Fact::LeavesFiles],
+            Place::Disposable => {
+                self.learn(Fact::SharesFiles);
+                self.learn_path(Fact::LeavesFiles, &entry.path);
+            }
             Place::Shared(directory) if self.is_released(directory) && self.claim(directory, entry, effect) => {
-                &[Fact::SharesFiles]
+                self.learn(Fact::SharesFiles);
             }
             Place::Target | Place::Shared(_) | Place::User => return false,
-        };
-        self.learn(facts, &entry.path);
+        }
         true
     }
 
@@ -337,7 +345,8 @@ impl Judge {
             progress.change = Some(change);
         }
         drop(progress);
-        self.learn(&[Fact::SharesFiles, Fact::ChangesView], path);
+        self.learn(Fact::SharesFiles);
+        self.learn_path(Fact::ChangesView, path);
         if extent == Extent::File {
             // This sets only the time of the last status change, by which cargo-delay finds the files to reset. On some file
             // systems a store to a memory map leaves no other sign.

@@ -55,14 +55,14 @@ impl Machine {
             view: View { root: root.join("run/view"), outputs, ..View::default() },
             ..Places::default()
         };
-        Self { root, judge: Judge::new(places, || false, |_, _| {}) }
+        Self { root, judge: Judge::new(places, || false, drop) }
     }
 
     /// Begins another execution, after a `change` to the places. `has_children` says whether a child that has started still runs.
     fn restart(&mut self, has_children: fn() -> bool, change: impl FnOnce(&mut Places, &Path)) {
         let mut places = self.judge.places.clone();
         change(&mut places, &self.root);
-        self.judge = Judge::new(places, has_children, |_, _| {});
+        self.judge = Judge::new(places, has_children, drop);
     }
 
     /// Makes `work/data` private, with a copy of `a`. The directory is a `Node::Sparse` or a `Node::Whole`.

@@ -5,7 +5,7 @@ use crate::{
     machine::samples,
     report,
     scheduler::Scheduler,
-    wire::{End, Fact, Reply},
+    wire::{End, Fact, Learned, Reply},
 };
 use std::{
     fs::File,
@@ -33,8 +33,13 @@ pub(crate) fn has_driver() -> bool {
 }
 
 /// Sends one fact at once, because the execution may not live to answer.
-pub(crate) fn tell(fact: Fact, text: &str) {
-    send(&Reply::Fact(fact, text.to_owned()));
+pub(crate) fn tell(fact: Learned) {
+    send(&Reply::Fact(fact));
+}
+
+/// The same for a `fact` that the execution has learned already.
+pub(crate) fn tell_known<T>(scheduler: &Scheduler, fact: Fact<T>) {
+    scheduler.facts.learned(fact).into_iter().for_each(tell);
 }
 
 /// Says why the execution is about to end. Under a debugger, stops the program there.
@@ -56,7 +61,7 @@ pub(crate) fn send(reply: &Reply) {
 pub(crate) fn reply(scheduler: &mut Scheduler, devices: &mut Devices) {
     let Some(file) = REPLIES.get() else { return };
     if scheduler.limits.is_profiled {
-        scheduler.facts.learn(Fact::Samples, &samples::all().to_string());
+        scheduler.facts.set_once(Fact::Samples, &samples::all());
     }
     let mut out = BufWriter::with_capacity(1 << 15, file);
     let _ = report::replies(scheduler, devices).try_for_each(|reply| writeln!(out, "{reply}"));

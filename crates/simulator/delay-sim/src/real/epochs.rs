@@ -6,10 +6,9 @@
 use super::file_times::FileTimes;
 use crate::{
     access::Access,
-    history::facts::Facts,
     machine::real_time::{self, SECOND, nanoseconds},
     scheduler::{Scheduler, node_clock::NodeClock},
-    wire::{Fact, Pace, Schedule, Switch},
+    wire::{Fact, Facts, Pace, Schedule, Switch},
 };
 use libc::timespec;
 
@@ -48,7 +47,7 @@ impl Epochs {
     /// The program asks for random bytes. Returns whether the kernel is to provide those, instead of the seed. They are fresh
     /// in a test with a server, so that the names which a test makes up on its server differ.
     pub(crate) fn draws_fresh_bytes(&self, facts: &mut Facts) -> bool {
-        facts.learn(if self.are_fresh { Fact::DrawsFresh } else { Fact::Draws }, "");
+        facts.learn(if self.are_fresh { Fact::DrawsFresh } else { Fact::Draws });
         self.are_fresh
     }
 

@@ -31,8 +31,8 @@ impl Offers<'_> {
         choices.chain(delays.into_iter().filter_map(|(delay, applies)| applies.then_some(delay)))
     }
 
-    /// The text of [`crate::wire::Fact::Branches`], if the log has them all.
-    pub(super) fn branches(&self) -> Option<String> {
+    /// The value of [`crate::wire::Fact::Branches`], if the log has them all.
+    pub(super) fn branches(&self) -> Option<Vec<Branch>> {
         // A crash point with this many alternatives has more disk states than it offers.
         let omits_crash_states =
             self.scheduler.history.log.entries.iter().any(|entry| entry.alternatives == STATES_MAX);
@@ -45,11 +45,10 @@ impl Offers<'_> {
         }
         let entries = self.explored.iter().filter(|entry| entry.alternatives > 0);
         let all: Vec<_> = entries.flat_map(|entry| self.alternatives_at(entry).map(move |it| (entry, it))).collect();
-        let text = |(entry, alternative)| {
-            Branch { after: self.deviations_before(entry), deviation: self.scheduler.deviation(entry, alternative) }
-                .to_string()
-                + "\t"
+        let branch = |(entry, alternative)| Branch {
+            after: self.deviations_before(entry),
+            deviation: self.scheduler.deviation(entry, alternative),
         };
-        (all.len() <= BRANCHES_MAX).then(|| all.into_iter().map(text).collect())
+        (all.len() <= BRANCHES_MAX).then(|| all.into_iter().map(branch).collect())
     }
 }

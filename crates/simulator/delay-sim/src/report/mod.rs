@@ -42,7 +42,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl 
     let mut replies = devices.race.race_replies(scheduler, &devices.kernel);
     replies.extend(scheduler.delays.sweep.done.iter().copied().map(Reply::Swept));
     replies.extend(scheduler.history.taken.iter().cloned().map(Reply::Taken));
-    replies.extend(scheduler.facts.iter().map(|(fact, text)| Reply::Fact(fact, text.to_owned())));
+    replies.extend(scheduler.facts.all().map(Reply::Fact));
     let (steps, nanoseconds) =
         scheduler.cut_at.map_or((scheduler.steps, scheduler.clock.now()), |time| (scheduler.limits.steps, time));
     replies.push(Reply::Totals(Totals { steps, nanoseconds, digest }));
@@ -53,37 +53,30 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl 
 fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     devices.tasks.judge_panics(scheduler);
     devices.hosts.judge_exits(scheduler);
-    let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, .. } = scheduler;
-    io_errors.judge_at_end(facts);
+    let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, end, .. } = scheduler;
+    io_errors.judge_at_end(*end, facts);
     log.hand_over();
     if overlaps.mark_overlaps(log, &schedule.settings) {
-        facts.learn(Fact::Overlaps, "");
+        facts.learn(Fact::Overlaps);
     }
     if let Some(injector) = &devices.injector {
         injector.report(scheduler);
     }
-    let lists = [
-        (Fact::AllowedFaults, scheduler.budgets.allowed_faults()),
-        (Fact::OwnData, devices.servers.own_data()),
-        (Fact::Disposable, devices.servers.created.disposable()),
-        (Fact::Branches, Offers::new(scheduler).branches()),
-        (Fact::FaultPoints, devices.fault_points.fault_points(scheduler)),
-        (Fact::CrashPoints, devices.fault_points.crash_points(scheduler)),
-        (Fact::Conditions, devices.conditions.evaluations()),
-    ];
-    for (fact, text) in lists {
-        if let Some(text) = text {
-            scheduler.facts.set(fact, text);
-        }
-    }
+    scheduler.facts.replace(Fact::AllowedFaults, scheduler.budgets.allowed_faults());
+    scheduler.facts.replace(Fact::OwnData, devices.servers.own_data());
+    scheduler.facts.replace(Fact::Disposable, devices.servers.created.disposable());
+    scheduler.facts.replace(Fact::Branches, Offers::new(scheduler).branches());
+    scheduler.facts.replace(Fact::FaultPoints, devices.fault_points.fault_points(scheduler));
+    scheduler.facts.replace(Fact::CrashPoints, devices.fault_points.crash_points(scheduler));
+    scheduler.facts.replace(Fact::Conditions, devices.conditions.evaluations());
     if scheduler.budgets.states_environment() && devices.hosts.has_nodes() {
-        scheduler.facts.learn(Fact::StatesEnvironment, "");
+        scheduler.facts.learn(Fact::StatesEnvironment);
     }
     if scheduler.budgets.allows_wrong_clocks() {
-        scheduler.facts.learn(Fact::AllowsWrongClocks, "");
+        scheduler.facts.learn(Fact::AllowsWrongClocks);
     }
     if scheduler.deadlines().next().is_some() {
-        scheduler.facts.learn(Fact::HasTimer, "");
+        scheduler.facts.learn(Fact::HasTimer);
     }
 }
 
@@ -91,24 +84,24 @@ fn learn_from_log(scheduler: &mut Scheduler) {
     let needs_rival = programs::are_single_threaded(scheduler);
     let Scheduler { history: History { log, .. }, facts, .. } = scheduler;
     if log.entries.len() >= ENTRIES_MAX {
-        facts.learn(Fact::IsTooLong, "");
+        facts.learn(Fact::IsTooLong);
     }
     let matters = |entry: &Entry| !needs_rival || entry.kind == Kind::Choice || entry.rival > 0;
     if log.entries[log.set_up..].iter().any(|entry| entry.alternatives > 0 && matters(entry)) {
-        facts.learn(Fact::HasOrders, "");
+        facts.learn(Fact::HasOrders);
     }
     if !log.panics.0.is_empty() {
-        facts.learn(Fact::Panic, &log.panics.to_string());
+        facts.set_once(Fact::Panic, &log.panics);
     }
 }
 
 /// The stacks and the events of a narrated execution. Each process that has not ended gets a last event, which says where it waits.
 fn events(scheduler: &mut Scheduler, devices: &Devices) -> Vec<Reply> {
-    if scheduler.facts.end == End::Cut {
+    if scheduler.end == End::Cut {
         scheduler.history.log.drop_repetitions();
     }
     if handlers::needs_names(scheduler) {
-        scheduler.facts.learn(Fact::NamesHandlers, "");
+        scheduler.facts.learn(Fact::NamesHandlers);
     }
     let mut held = devices.tasks.workers.held_tasks(scheduler);
     for process in 0..scheduler.processes.len() {

@@ -2,7 +2,6 @@
 
 use crate::{
     devices::hosts::Hosts,
-    scenario::Text,
     scheduler::{Scheduler, programs},
     wire::{Act, Activity, Fact, Kind, Reply},
 };
@@ -16,8 +15,8 @@ pub(super) fn tell_of_nodes(scheduler: &mut Scheduler, hosts: &Hosts, replies: &
         matches!(it.act, Act::Send | Act::Failure) && (hosts.is_node(it.host) || hosts.is_node(it.peer))
     };
     if scheduler.is_incident || timeline.activities.iter().any(talks) {
-        let names = (0..=hosts.nodes.len()).map(|host| Text(hosts.name(host).to_owned()).to_string() + "\t");
-        scheduler.facts.set(Fact::Hosts, names.collect());
+        let names = (0..=hosts.nodes.len()).map(|host| hosts.name(host).to_owned());
+        scheduler.facts.set(Fact::Hosts, &names.collect());
         return timeline.activities;
     }
     Vec::new()

@@ -210,7 +210,7 @@ impl Offers<'_> {
         // With a late task, a sleep belongs to the baseline although it overlaps with nothing.
         let overlaps = !self.scheduler.schedule.settings.has_lateness()
             && candidates.iter().any(|it| !it.is_choice && it.relevance == Relevance::Baseline);
-        let fact = overlaps.then(|| Reply::Fact(Fact::Overlaps, String::new()));
+        let fact = overlaps.then(|| Reply::Fact(Fact::Overlaps.into()));
         candidates.into_iter().map(Reply::Candidate).chain(fact).collect()
     }
 

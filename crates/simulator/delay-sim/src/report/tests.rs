@@ -7,7 +7,7 @@ use crate::{
         Op::{self, Load, Park, Store},
         Outcome, X, Y, Z, run, schedule, start,
     },
-    wire::{Branch, Fact, Kind, NEVER, Reply, Schedule, delay},
+    wire::{Fact, Facts, Kind, NEVER, Reply, Schedule, delay},
 };
 use std::collections::BTreeSet;
 
@@ -46,13 +46,14 @@ fn the_branches_reach_every_outcome_of_one_delay() {
         while let Some(deviations) = open.pop() {
             let (outcome, replies) = execute(Schedule { deviations, ..schedule("rr", &[]) }, &threads);
             reached.insert(outcome.loads);
-            for reply in replies {
-                let Reply::Fact(Fact::Branches, text) = reply else { continue };
-                let branches = text.split_terminator('\t').map(|item| item.parse::<Branch>().unwrap());
-                open.extend(
-                    branches.filter(|it| it.after == 0 && seen.insert(it.to_string())).map(|it| vec![it.deviation]),
-                );
-            }
+            let facts: Facts = replies
+                .into_iter()
+                .filter_map(|it| if let Reply::Fact(fact) = it { Some(fact) } else { None })
+                .collect();
+            let branches = facts.values(Fact::Branches);
+            open.extend(
+                branches.filter(|it| it.after == 0 && seen.insert(it.to_string())).map(|it| vec![it.deviation]),
+            );
         }
         assert_eq!(reached, expected, "{threads:?}");
     }

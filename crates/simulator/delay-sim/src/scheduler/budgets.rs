@@ -99,11 +99,11 @@ impl Budgets {
         self.left.clear();
     }
 
-    /// The text of `Fact::AllowedFaults`, if any fault was allowed.
-    pub(crate) fn allowed_faults(&self) -> Option<String> {
+    /// The value of `Fact::AllowedFaults`, if any fault was allowed.
+    pub(crate) fn allowed_faults(&self) -> Option<Vec<AllowedFault>> {
         let item = |(&fault, &(is_own, most))| {
             let injected = self.spent.iter().filter(|spent| **spent == fault).count() as u64;
-            AllowedFault { fault, is_own, most, applies: self.applicable.contains(&fault), injected }.to_string() + "\t"
+            AllowedFault { fault, is_own, most, applies: self.applicable.contains(&fault), injected }
         };
         (!self.allowed.is_empty()).then(|| self.allowed.iter().map(item).collect())
     }

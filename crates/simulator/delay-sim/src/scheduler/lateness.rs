@@ -58,7 +58,7 @@ impl Scheduler {
     pub(crate) fn begin_lateness(&mut self, milliseconds: u32) -> u64 {
         let until = self.clock.after(u64::from(milliseconds) * MILLISECOND);
         self.delays.late = Some(Late { process: self.current, milliseconds, until });
-        self.facts.learn(Fact::IsLate, &milliseconds.to_string());
+        self.facts.set_once(Fact::IsLate, &milliseconds);
         until
     }
 
@@ -82,7 +82,7 @@ impl Scheduler {
         let expires = self.may_expire(left) && self.step(Kind::Choice, site, EXPIRY, 1) > 0;
         if expires {
             self.note(Kind::Deviation, site, 0, outcome());
-            self.facts.learn(Fact::Cancels, "");
+            self.facts.learn(Fact::Cancels);
             self.be_late(milliseconds);
         }
         expires

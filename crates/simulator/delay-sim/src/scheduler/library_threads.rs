@@ -29,7 +29,7 @@ pub(crate) fn orphan(scheduler: &mut Scheduler, host: usize) {
     for thread in scheduler.processes.iter_mut().filter(|it| it.host == host && it.tie == Tie::Library && !it.has_ended)
     {
         (thread.host, thread.tie) = (0, Tie::Orphan);
-        scheduler.facts.learn(Fact::OutlivesNode, "");
+        scheduler.facts.learn(Fact::OutlivesNode);
     }
 }
 
@@ -40,7 +40,7 @@ pub(super) fn meet(scheduler: &mut Scheduler, pair: [usize; 2]) {
         let (other_host, thread) = (scheduler.processes[other].host, &mut scheduler.processes[thread]);
         if thread.tie != Tie::Host && other_host != 0 && other_host != thread.host {
             (thread.host, thread.tie) = (0, Tie::Host);
-            scheduler.facts.learn(Fact::OutlivesNode, "");
+            scheduler.facts.learn(Fact::OutlivesNode);
         }
     }
 }

@@ -26,7 +26,6 @@ mod workloads;
 use crate::{
     history::{
         BODY, History, Who,
-        facts::Facts,
         labels::Functions,
         origins::Origin,
         races::{Past, Use},
@@ -36,7 +35,8 @@ use crate::{
     kernel::timeline::Timeline,
     scenario::CALLER,
     wire::{
-        Fact, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, NEVER, Schedule, Site, Switch, mix, mix_bytes,
+        End, Fact, Facts, Fault, Kind, LATENESS, Label, Limits, MAIN, MILLISECOND, NEVER, Schedule, Site, Switch, mix,
+        mix_bytes,
     },
 };
 use body::Body;
@@ -227,11 +227,13 @@ pub(crate) struct Scheduler {
     pub(crate) timeline: Option<Box<Timeline>>,
     pub(crate) history: History,
     pub(crate) facts: Facts,
+    /// How the execution has ended. This is set just before the execution answers.
+    pub(crate) end: End,
 }
 
 impl Scheduler {
     pub(crate) fn new(schedule: Schedule, limits: Limits, functions: &'static Functions) -> Self {
-        let (current, body, steps, cut_at, threads, kinds, blocked, clock, facts) = Default::default();
+        let (current, body, steps, cut_at, threads, kinds, blocked, clock, facts, end) = Default::default();
         Self {
             queue: Queue::new(schedule.settings.explorer),
             delays: Delays { sweep: Sweep::new(&schedule.sweep), ..Delays::default() },
@@ -260,6 +262,7 @@ impl Scheduler {
             blocked,
             clock,
             facts,
+            end,
         }
     }
 
@@ -301,7 +304,7 @@ impl Scheduler {
             return programs::add_thread(self, name, (me.program, me.host), site);
         }
         let name = if self.threads == 0 { MAIN.to_owned() } else { format!("thread {}", self.threads) };
-        self.facts.learn(Fact::HasBody, "");
+        self.facts.learn(Fact::HasBody);
         // Threads of the body may race before it starts a runtime.
         self.history.log.is_open |= self.threads > 0 && !self.facts.has(Fact::HasRuntime);
         self.history.log.is_open |= self.threads == 0 && self.budgets.allows(Fault::IoError);

@@ -28,15 +28,15 @@ impl Scheduler {
                 return true;
             }
             (self.cut_at, self.history.log.is_open) = (Some(self.clock.now()), false);
-            self.facts.learn(Fact::HasTimer, "");
-            self.facts.learn(Fact::HasLeapt, "");
+            self.facts.learn(Fact::HasTimer);
+            self.facts.learn(Fact::HasLeapt);
         }
         let steps = (self.limits.steps / 4).clamp(STEPS_MIN, STEPS_MAX);
         if over.is_multiple_of(steps / LEAPS) {
             self.clock.jump_to(self.clock.after(self.clock.now() / 40).min(YEAR));
         }
         if over >= steps && self.body.moved_at < self.limits.steps / 2 {
-            self.facts.learn(Fact::IsStuck, "");
+            self.facts.learn(Fact::IsStuck);
         }
         over >= steps
     }

@@ -90,7 +90,7 @@ impl Scheduler {
     /// The workspace's code waits for a timer of its own.
     pub(crate) fn sets_own_timer(&mut self, deadline: u64) {
         if self.finds_overlaps() {
-            self.facts.learn(Fact::HasOwnTimer, "");
+            self.facts.learn(Fact::HasOwnTimer);
             self.history.overlaps.add_deadline(deadline);
         }
     }

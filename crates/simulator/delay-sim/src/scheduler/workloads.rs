@@ -6,10 +6,7 @@
 //! So the default execution looks for such sharing, and the driver then turns on [`Switch::DeferredCrash`]. With that switch, all
 //! changes of files during the workload are the node's, whichever thread makes them, and a crash stops nobody (`turns/crashes.rs`).
 
-use crate::{
-    history::facts::Facts,
-    wire::{Fact, Settings, Switch},
-};
+use crate::wire::{Fact, Facts, Settings, Switch};
 use std::collections::BTreeSet;
 
 #[derive(Default)]
@@ -58,7 +55,7 @@ impl Workloads {
     /// A process of `host` is about to open or change a file.
     pub(crate) fn uses_disk(&self, host: usize, facts: &mut Facts) {
         if self.running.is_some_and(|node| node != host) && self.is_in_test_process(host) {
-            facts.learn(Fact::SharesThreads, "");
+            facts.learn(Fact::SharesThreads);
         }
     }
 
@@ -69,7 +66,7 @@ impl Workloads {
     /// A process of `host` blocks on a runtime, or spawns a task. If that host has built no runtime, it uses another host's.
     pub(super) fn uses_runtime(&self, host: usize, facts: &mut Facts) {
         if !self.nodes.is_empty() && self.is_in_test_process(host) && !self.hosts_with_runtime.contains(&host) {
-            facts.learn(Fact::SharesThreads, "");
+            facts.learn(Fact::SharesThreads);
         }
     }
 
@@ -77,7 +74,7 @@ impl Workloads {
     pub(super) fn wakes(&self, hosts: [usize; 2], facts: &mut Facts) {
         let is_crossing = hosts[0] != hosts[1] && hosts.iter().all(|host| self.is_in_test_process(*host));
         if is_crossing && self.running.is_none() {
-            facts.learn(Fact::SharesThreads, "");
+            facts.learn(Fact::SharesThreads);
         }
     }
 }

@@ -234,7 +234,7 @@ unsafe fn begin(mut scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
     }
     if assembly::set_traps(scheduler.schedule.settings.checks_memory()).is_err() {
         // Without traps, any of those instructions may run.
-        scheduler.facts.learn(Fact::RunsAssembly, assembly::place(None).unwrap_or_default());
+        scheduler.facts.set_once(Fact::RunsAssembly, &assembly::place(None).unwrap_or_default().to_owned());
     }
     drop(output);
     guard::begin();

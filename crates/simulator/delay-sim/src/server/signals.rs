@@ -119,7 +119,7 @@ unsafe extern "C" fn handle(signal: i32, info: *mut libc::siginfo_t, context: *m
         && assembly::set_traps(false).is_ok()
     {
         if let Some(sim) = Sim::enter() {
-            sim.scheduler.facts.learn(Fact::RunsAssembly, place);
+            sim.scheduler.facts.set_once(Fact::RunsAssembly, &place.to_owned());
             sim.memory.stop_model();
             announce_checks(sim.memory);
         }
@@ -128,7 +128,7 @@ unsafe extern "C" fn handle(signal: i32, info: *mut libc::siginfo_t, context: *m
     let is_overflow = signal != libc::SIGABRT && frames::is_guard((*info).si_addr().addr());
     if is_overflow {
         let name = Sim::enter().map(|sim| sim.scheduler.me().name.clone());
-        driver::tell(Fact::Overflow, name.as_deref().unwrap_or("a thread"));
+        driver::tell(Fact::Overflow.with(&name.unwrap_or_else(|| "a thread".to_owned())));
     }
     if let Some(mut sim) = Sim::enter() {
         if !is_overflow {

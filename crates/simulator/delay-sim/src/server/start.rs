@@ -40,13 +40,13 @@ pub(crate) fn reach(sim: &mut Sim) {
     // The server reads the real clock.
     counter::release();
     descriptors.release_process_locks();
-    driver::tell(Fact::KeepsStart, &descriptors.inodes_in_use());
+    driver::tell(Fact::KeepsStart.with(&descriptors.inodes_in_use()));
     // SAFETY: threads are coroutines, so all other threads are sleeping donors.
     unsafe { server.fork_from_start() };
     snapshot::spend();
     descriptors.restore(sim.files);
     let (schedule, _) = next_request(server).expect("cargo-delay sends valid requests");
     sim.scheduler.schedule.draw = schedule.draw;
-    sim.scheduler.facts.learn(Fact::IsFromKeptStart, "");
+    sim.scheduler.facts.learn(Fact::IsFromKeptStart);
     counter::trap();
 }

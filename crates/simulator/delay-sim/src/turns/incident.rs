@@ -32,7 +32,7 @@ impl<'a> Faults<'a> {
 
     /// Injects the faults that are due before a `call` on a socket. Returns the fault that strikes the call itself, if any.
     pub(crate) fn inject_before(&mut self, call: Call) -> Option<Injection> {
-        self.sim.scheduler.facts.learn(Fact::UsesNetwork, "");
+        self.sim.scheduler.facts.learn(Fact::UsesNetwork);
         self.inject_at_crash_point(call, Before::Output)
     }
 

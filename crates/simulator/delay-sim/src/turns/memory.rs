@@ -50,7 +50,7 @@ pub(crate) fn thread_key(gate: &Gate) -> usize {
 #[inline]
 pub(crate) fn settle<T>(sim: &mut Sim, checked: Result<T, UseAfterFree>) -> T {
     if sim.memory.take_new_race() {
-        driver::tell(Fact::DataRace, sim.scheduler.facts.text(Fact::DataRace));
+        driver::tell_known(sim.scheduler, Fact::DataRace);
         if sim.scheduler.has(Switch::EndsAtRace) {
             sim.end(End::Exit, "");
         }

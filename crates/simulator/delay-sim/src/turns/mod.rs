@@ -214,7 +214,7 @@ impl Sim {
     /// Answers the request, because the program exits or dies.
     pub(crate) fn answer(&mut self) {
         if self.outside.children.has_started && descendants::exist() {
-            self.scheduler.facts.learn(Fact::HasLastingChild, "");
+            self.scheduler.facts.learn(Fact::HasLastingChild);
         }
         self.outside.send_last_requests(self.scheduler, self.devices);
         self.outside.clean_up(self.scheduler, self.devices);

@@ -36,7 +36,7 @@ pub(crate) fn give_hosts_to_servers(sim: &mut Sim) {
     for (number, program) in servers {
         program.host = devices.hosts.add_server(&program.name);
         scheduler.processes.iter_mut().filter(|it| it.program == number).for_each(|it| it.host = program.host);
-        scheduler.facts.learn(Fact::HasServerNodes, "");
+        scheduler.facts.learn(Fact::HasServerNodes);
         let mut kernel = devices.kernel.as_it_is(scheduler);
         kernel.shares_ports = true;
         let own = kernel.descriptors.iter().filter(|(_, it)| it.program == number);

@@ -12,9 +12,9 @@ use std::sync::atomic::Ordering::Relaxed;
 impl Sim {
     /// The step before a call that concerns a child. A child can use any file or pipe.
     pub(crate) fn before_child_use(&mut self) {
-        self.scheduler.facts.learn(Fact::HasChildren, "");
+        self.scheduler.facts.set_once(Fact::HasChildren, &Vec::new());
         if self.devices.hosts.has_nodes() {
-            self.scheduler.facts.learn(Fact::HasLastingChild, "");
+            self.scheduler.facts.learn(Fact::HasLastingChild);
         }
         self.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), FILES);
         self.touch(FILES, Use::Write);
@@ -81,7 +81,7 @@ impl Sim {
             self.outside.continue_children(self.scheduler, self.devices);
         }
         if self.scheduler.idles() {
-            driver::tell(Fact::Idles, "");
+            driver::tell(Fact::Idles.into());
         }
         if self.scheduler.steps + 1 == self.scheduler.limits.stop {
             // SAFETY: it has no preconditions.
@@ -128,7 +128,7 @@ impl Sim {
 
     /// Another executor within a task waits for a wake-up that tokio defers until that task yields, which it never does.
     pub(super) fn end_within_other_executor(&mut self) -> ! {
-        self.scheduler.facts.learn(Fact::DoesNotWait, "");
+        self.scheduler.facts.learn(Fact::DoesNotWait);
         self.end(End::Deadlock, "")
     }
 }

@@ -73,7 +73,7 @@ impl Sim {
     /// A thread is about to wait until `deadline`. Returns the timer, if that is a timeout of the program.
     fn begin_timed_wait(&mut self, wait: &Wait, deadline: u64) -> Option<Timer> {
         let stack = frames::stack_hash()?;
-        self.scheduler.facts.learn(Fact::UsesTime, "");
+        self.scheduler.facts.learn(Fact::UsesTime);
         if let Some(measurement) = self.devices.measurement() {
             measurement.add_wait(stack, deadline.saturating_sub(self.scheduler.clock.now()));
         }

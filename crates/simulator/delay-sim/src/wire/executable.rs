@@ -12,9 +12,6 @@ pub const EXECUTABLES_ENV: &str = "CARGO_DELAY_SIM_EXECUTABLES";
 /// The extension of the library beside that list, which reserves room for the thread-locals of the executables.
 pub const PADDING_EXTENSION: &str = "padding.so";
 
-/// Ends the reason for a real child, if the settings keep its binary real.
-pub const IS_KEPT_REAL: &str = "is among the `real-binaries`";
-
 /// The sites of the test binary lie below this number, and those of the executables follow.
 pub const FIRST_PROGRAM_SITE: u32 = 1 << 30;
 

@@ -1,230 +1,250 @@
 //! What an execution reports about itself, and the records that some of those facts hold.
 
-use super::{schedule::Deviation, settings::Fault};
-use crate::text::{named, record};
-use std::fmt;
+use super::{
+    code::Addresses,
+    fact_set::{Fact, Item},
+    incident::{Incident, Scale},
+    memory::Culprit,
+    schedule::Deviation,
+    settings::Fault,
+};
+use crate::{
+    scenario::{Obstacle, Text},
+    text::{named, record},
+};
+use std::{fmt, str::FromStr};
 
-named! {
-    /// What an execution has shown about itself. Some facts come with a text.
-    Fact {
-        /// libtest has started the test's thread through the simulator. Without this, nothing was simulated.
-        HasBody = "has-body",
-        HasRuntime = "has-runtime",
-        /// Beside the body, tasks have run.
-        HasTasks = "has-tasks",
-        /// A `select!` has begun at a random branch.
-        Selects = "selects",
-        /// The program has asked for random numbers, other than the keys of std's hash maps, and has got them from the seed.
-        Draws = "draws",
-        /// The test's own code has led to the keys of std's hash maps being drawn.
-        DrawsHashKeys = "draws-hash-keys",
-        /// The test has a named server and has asked for random bytes, which then differ in every execution.
-        DrawsFresh = "draws-fresh",
-        /// The program has asked for random bytes, other than the keys of std's hash maps.
-        DrawsRandom = "draws-random",
-        /// The workspace's code has read the date, itself or through a dependency.
-        ReadsDate = "reads-date",
-        /// The workspace's code has itself read the monotonic clock.
-        MeasuresTime = "measures-time",
-        /// The workspace's code has itself read the metadata of a file.
-        ReadsFileTimes = "reads-file-times",
-        /// The program has asked for the metrics of a tokio runtime.
-        ReadsMetrics = "reads-metrics",
-        /// The workspace's code has itself asked for the number of processors.
-        CountsProcessors = "counts-processors",
-        /// The test or one of its programs has called `current_exe`.
-        ReadsOwnPath = "reads-own-path",
-        /// Two tasks or threads were ready at once.
-        HasOrders = "has-orders",
-        /// The test leaves its flavor to the default.
-        MayConvert = "may-convert",
-        /// The test pauses tokio's clock, which only `current_thread` can do.
-        PausesTime = "pauses-time",
-        /// The test has nodes. The text has their names, each followed by a tab.
-        HasNodes = "has-nodes",
-        /// A program that listens has become a node, although the test has not started that program through `Node::start`.
-        HasServerNodes = "has-server-nodes",
-        /// A node has exited with an error, and the test has not read the status.
-        NodeExits = "node-exits",
-        /// A thread that a library has started on a node has left that node. The fast build cannot tell such threads from others.
-        OutlivesNode = "outlives-node",
-        /// Two nodes have written to one file. The text is the name of the first such file.
-        NodesShareFile = "nodes-share-file",
-        /// The text has the names of the hosts, each followed by a tab. Only an execution with a timeline reports this.
-        Hosts = "hosts",
-        /// For each stack of a narrated execution that uses a socket, the text has the stack's number, a space, std's type for that
-        /// socket, and a tab.
-        SocketTypes = "socket-types",
-        /// The runtime of the test's function has run a task on that function's thread.
-        BodyRunsTasks = "body-runs-tasks",
-        /// The program has sent or connected to a simulated socket.
-        UsesNetwork = "uses-network",
-        /// A test with a `Node` has called `limit_outages`, `skew` or `drift`. So it gets incidents even without any fault.
-        StatesEnvironment = "states-environment",
-        /// The test has called `skew` or `drift`.
-        AllowsWrongClocks = "allows-wrong-clocks",
-        /// The text has each [`AllowedFault`], followed by a tab.
-        AllowedFaults = "allowed-faults",
-        /// The text is the [`Incident`](super::Incident) that took place.
-        Incident = "incident",
-        /// The text is the [`Scale`](super::Scale) that the execution was asked to measure.
-        Scale = "scale",
-        /// The incident has had an outage, and the test had not stated the limits of outages.
-        HasUnstatedOutage = "has-unstated-outage",
-        /// The execution has come to a step at which a node may crash.
-        MayCrash = "may-crash",
-        /// The text has each [`FaultPoint`], followed by a tab. Only an execution without deviations reports this,
-        /// along with its branches.
-        FaultPoints = "fault-points",
-        /// The text is the number of all crash points, of which a long execution lists only some.
-        CrashPoints = "crash-points",
-        /// The workload of a `crash_test` shares a thread or a runtime with the rest of the test.
-        SharesThreads = "shares-threads",
-        /// The text has a [`Branch`] and a tab for each deviation that has crashed a node. The branch's alternative is an upper bound
-        /// on the number of disk states, which is exact if the deviation has chosen the last state.
-        Crashes = "crashes",
-        /// If the test fails, it has only stopped at an injected I/O error.
-        StopsAtIoError = "stops-at-io-error",
-        /// tokio is built without the multi-threaded runtime.
-        CannotConvert = "cannot-convert",
-        /// A read or write was cut short.
-        HasShortIo = "has-short-io",
-        /// The program has slept, or waited with a timeout.
-        UsesTime = "uses-time",
-        /// The workspace's code has done so itself. Only the first execution of a search says this.
-        HasOwnTimer = "has-own-timer",
-        /// Two lines of the workspace's code overlap. See [`Relevance`](super::Relevance).
-        Overlaps = "overlaps",
-        /// A task was late. The text is the lateness in milliseconds.
-        IsLate = "is-late",
-        /// The test has started a real child process. The text has the reasons why those children were not simulated,
-        /// each followed by a tab.
-        HasChildren = "has-children",
-        /// The test has started a simulated program. The text has the names of the executables, each followed by a tab.
-        HasPrograms = "has-programs",
-        /// A child process may have run at the same time as a node: the test has started, signalled or waited for a child after its
-        /// first node began, or a child was still there at the end. Such a test gets no random incidents.
-        HasLastingChild = "has-lasting-child",
-        /// A delayed child process has stayed stopped while the test slept.
-        HasLateChild = "has-late-child",
-        /// A child process that was to be delayed has ended before the simulator could stop it.
-        MissesChild = "misses-child",
-        /// A task was late for its own `timeout` or `select!`.
-        Cancels = "cancels",
-        /// If the test fails, the failing task has made no new call since a timeout expired. The text is the time of the expiry in
-        /// nanoseconds, less the lateness.
-        GivesUp = "gives-up",
-        /// The text has a [`Suspect`] and a space for each expired timer that may only guard against a hang.
-        Suspects = "suspects",
-        /// The timer that the execution probes has expired only after the work beside that timer had begun.
-        ProbeCutsWork = "probe-cuts-work",
-        /// The text has the scope of each timer that has fired, followed by a space.
-        Fired = "fired",
-        /// The user's code has polled one of tokio's resources with a limited cooperative budget.
-        UsesBudget = "uses-budget",
-        /// A task was made to use up that budget.
-        Yields = "yields",
-        /// If the test fails, it has not waited for work that the schedule holds back for longer than a test has to expect.
-        DoesNotWait = "does-not-wait",
-        /// A timer was still set when the execution ended.
-        HasTimer = "has-timer",
-        /// A `current_thread` test ran on the multi-threaded runtime.
-        IsConverted = "is-converted",
-        /// The test has asked that its set-up is not explored. In a narrated execution, the text is the last step of the set-up.
-        SkipsSetUp = "skips-set-up",
-        /// The execution has more events than the log keeps.
-        IsTooLong = "is-too-long",
-        /// See [`IDLE_STEPS`](super::IDLE_STEPS).
-        Idles = "idles",
-        /// The execution went on beyond its limit on steps, with a clock that leaps.
-        HasLeapt = "has-leapt",
-        /// Nothing has woken the body for long, and no timer did then.
-        IsStuck = "is-stuck",
-        /// The program has panicked. The text has the callers of the first few panics, as [`Addresses`](super::Addresses).
-        Panic = "panic",
-        /// A stack has overflowed. The text is the name of the task or thread.
-        Overflow = "overflow",
-        /// The text is the [`Culprit`](super::Culprit) of the execution's first data race.
-        DataRace = "data-race",
-        /// The text is the number of plain accesses that the checks of memory have seen, if there were any.
-        CheckedAccesses = "checked-accesses",
-        /// The checks of memory have stopped at an atomic operation in assembly. The text is its file and line.
-        RunsAssembly = "runs-assembly",
-        /// An atomic load has returned an older value than the newest one. The text is the [`Culprit`](super::Culprit) for the first
-        /// store that a load has missed.
-        ReadsStale = "reads-stale",
-        /// The workspace's code has used an atomic with another ordering than `SeqCst`, beside other threads or tasks.
-        HasWeakAtomics = "has-weak-atomics",
-        /// The program does not get its memory from `malloc`, so only its statics and stacks can be checked.
-        HasOtherAllocator = "has-other-allocator",
-        /// The text has an [`Evaluation`] and a tab for each `sometimes!` line that the execution has evaluated.
-        Conditions = "conditions",
-        /// The execution has changed a file that other executions can see, or has bound a Unix socket. So two cannot run at once.
-        SharesFiles = "shares-files",
-        /// The execution has changed a disposable path or the released target directory, and later executions see that change.
-        /// The text is the first such path.
-        LeavesFiles = "leaves-files",
-        /// The execution has changed the private view of the files. The text is the first path that it has changed.
-        ChangesView = "changes-view",
-        /// The test has looked for a file below `target/delay`, and has not found it. The test may have derived that path from
-        /// `CARGO_BIN_EXE_*`, which lies deeper than under `cargo test`. The text is the first such path.
-        MissesBuildPath = "misses-build-path",
-        /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The text lists the inode
-        /// numbers of the files that the process has in use, separated by spaces.
-        KeepsStart = "keeps-start",
-        /// The execution did not begin at `main`, but is a fork of a process that has paused at `explore_from_here`.
-        IsFromKeptStart = "is-from-kept-start",
-        /// A task has panicked, and nobody has awaited the task. The text is the caller of the panic, or the callers of all such
-        /// panics with spaces between them.
-        UnjoinedPanic = "unjoined-panic",
-        /// The text has the names of the environment variables that the program has found set, each after a space.
-        ReadsVariables = "reads-variables",
-        /// The text has each [`Branch`], followed by a tab. An execution with too many branches does not report this.
-        Branches = "branches",
-        /// The program has tried to bind, connect or send a datagram to an address outside the test. The text is that address.
-        Unreachable = "unreachable",
-        /// The text has the addresses and host names to which the program got no connection, each followed by a tab.
-        Refused = "refused",
-        /// The text has the ports and Unix sockets at which the test or its children have listened, each followed by a tab.
-        Binds = "binds",
-        /// The execution has had a real connection.
-        UsesServer = "uses-server",
-        /// A server has closed a connection that the test still used.
-        ServerHangsUp = "server-hangs-up",
-        /// The text has each [`Database`] that a server has created or dropped, in order, each followed by a tab.
-        Databases = "databases",
-        /// The text has each origin whose databases the execution has all dropped again, followed by a tab. An origin is a hash of
-        /// the calls that create a database.
-        Disposable = "disposable",
-        /// For each writing request that a race cannot hold, the text has the request's name, a colon, a space, an
-        /// [`Obstacle`](crate::scenario::Obstacle) and a tab.
-        Unraced = "unraced",
-        /// The text has each [`Obstacle`](crate::scenario::Obstacle) behind which the test may have sent requests, followed by a tab.
-        HidesRequests = "hides-requests",
-        /// The test calls an actix `App` without a socket, so the callers of a race share one instance of that `App`.
-        SharesApp = "shares-app",
-        /// The execution's events name tasks after the callers of a race of requests.
-        NamesHandlers = "names-handlers",
-        /// On its servers, the execution has used only databases that it has created, and certain Redis keys. The text has the hashes
-        /// of those keys, each followed by a tab.
-        OwnData = "own-data",
-        /// The text is the number of steps that would take about as long as the execution's servers and child processes have taken.
-        OutsideWork = "outside-work",
-        /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
-        SkipsRealTime = "skips-real-time",
-        /// The test has slept in virtual time between two child processes, so the second child sees less time pass than the test.
-        SkipsTimeBeforeChild = "skips-time-before-child",
-        /// The race of the [`Scenario`](crate::scenario::Scenario) has begun. The text has the first and the last step of the racing
-        /// calls, with a space between them.
-        Raced = "raced",
-        /// Where the calls of a race run one after another, the text is the name of the call that has begun and not returned.
-        /// Otherwise the text is empty.
-        OpenCall = "open-call",
-        /// The text has [`Addresses`](super::Addresses): for every few milliseconds of processor time, the running code of a
-        /// dependency, or 0.
-        Samples = "samples",
-    }
+/// Declares each fact as a constant of [`Fact`], with the type of its value unless it is a flag.
+macro_rules! facts {
+    ($($(#[$meaning:meta])* $name:ident $(: $type:ty)? = $word:literal,)*) => {
+        named! {
+            /// Identifies a [`Fact`] of any type.
+            FactName { $($name = $word,)* }
+        }
+
+        #[expect(non_upper_case_globals, reason = "these are used like the variants of an enum")]
+        impl Fact {
+            $($(#[$meaning])* pub const $name: Fact<$($type)?> = Fact::new(FactName::$name);)*
+        }
+    };
 }
+
+facts! {
+    /// libtest has started the test's thread through the simulator. Without this, nothing was simulated.
+    HasBody = "has-body",
+    HasRuntime = "has-runtime",
+    /// Beside the body, tasks have run.
+    HasTasks = "has-tasks",
+    /// A `select!` has begun at a random branch.
+    Selects = "selects",
+    /// The program has asked for random numbers, other than the keys of std's hash maps, and has got them from the seed.
+    Draws = "draws",
+    /// The test's own code has led to the keys of std's hash maps being drawn.
+    DrawsHashKeys = "draws-hash-keys",
+    /// The test has a named server and has asked for random bytes, which then differ in every execution.
+    DrawsFresh = "draws-fresh",
+    /// The program has asked for random bytes, other than the keys of std's hash maps.
+    DrawsRandom = "draws-random",
+    /// The workspace's code has read the date, itself or through a dependency.
+    ReadsDate = "reads-date",
+    /// The workspace's code has itself read the monotonic clock.
+    MeasuresTime = "measures-time",
+    /// The workspace's code has itself read the metadata of a file.
+    ReadsFileTimes = "reads-file-times",
+    /// The program has asked for the metrics of a tokio runtime.
+    ReadsMetrics = "reads-metrics",
+    /// The workspace's code has itself asked for the number of processors.
+    CountsProcessors = "counts-processors",
+    /// The test or one of its programs has called `current_exe`.
+    ReadsOwnPath = "reads-own-path",
+    /// Two tasks or threads were ready at once.
+    HasOrders = "has-orders",
+    /// The test leaves its flavor to the default.
+    MayConvert = "may-convert",
+    /// The test pauses tokio's clock, which only `current_thread` can do.
+    PausesTime = "pauses-time",
+    /// The test has nodes, with these names.
+    HasNodes: Vec<String> = "has-nodes",
+    /// A program that listens has become a node, although the test has not started that program through `Node::start`.
+    HasServerNodes = "has-server-nodes",
+    /// A node has exited with an error, and the test has not read the status.
+    NodeExits = "node-exits",
+    /// A thread that a library has started on a node has left that node. The fast build cannot tell such threads from others.
+    OutlivesNode = "outlives-node",
+    /// The name of the first file to which two nodes have written.
+    NodesShareFile: String = "nodes-share-file",
+    /// The names of the hosts. Only an execution with a timeline reports this.
+    Hosts: Vec<String> = "hosts",
+    /// The stacks that use a socket. Only a narrated execution reports this.
+    SocketTypes: Vec<SocketUse> = "socket-types",
+    /// The runtime of the test's function has run a task on that function's thread.
+    BodyRunsTasks = "body-runs-tasks",
+    /// The program has sent or connected to a simulated socket.
+    UsesNetwork = "uses-network",
+    /// A test with a `Node` has called `limit_outages`, `skew` or `drift`. So it gets incidents even without any fault.
+    StatesEnvironment = "states-environment",
+    /// The test has called `skew` or `drift`.
+    AllowsWrongClocks = "allows-wrong-clocks",
+    /// The kinds of fault that have had a budget, if there are any.
+    AllowedFaults: Vec<AllowedFault> = "allowed-faults",
+    /// The incident that took place.
+    Incident: Incident = "incident",
+    /// The scale that the execution was asked to measure.
+    Scale: Scale = "scale",
+    /// The incident has had an outage, and the test had not stated the limits of outages.
+    HasUnstatedOutage = "has-unstated-outage",
+    /// The execution has come to a step at which a node may crash.
+    MayCrash = "may-crash",
+    /// Only an execution without deviations reports these points, along with its branches.
+    FaultPoints: Vec<FaultPoint> = "fault-points",
+    /// The number of all crash points, of which a long execution lists only some.
+    CrashPoints: u64 = "crash-points",
+    /// The workload of a `crash_test` shares a thread or a runtime with the rest of the test.
+    SharesThreads = "shares-threads",
+    /// The deviations that have crashed a node. A branch's alternative is an upper bound on the number of disk states, which is
+    /// exact if the deviation has chosen the last state.
+    Crashes: Vec<Branch> = "crashes",
+    /// If the test fails, it has only stopped at an injected I/O error.
+    StopsAtIoError = "stops-at-io-error",
+    /// tokio is built without the multi-threaded runtime.
+    CannotConvert = "cannot-convert",
+    /// A read or write was cut short.
+    HasShortIo = "has-short-io",
+    /// The program has slept, or waited with a timeout.
+    UsesTime = "uses-time",
+    /// The workspace's code has done so itself. Only the first execution of a search says this.
+    HasOwnTimer = "has-own-timer",
+    /// Two lines of the workspace's code overlap. See [`Relevance`](super::Relevance).
+    Overlaps = "overlaps",
+    /// A task was late, by this many milliseconds.
+    IsLate: u32 = "is-late",
+    /// The test has started a real child process. The list says why those children were not simulated.
+    HasChildren: Vec<String> = "has-children",
+    /// The test has started simulated programs, from the executables with these names.
+    HasPrograms: Vec<String> = "has-programs",
+    /// A child process may have run at the same time as a node: the test has started, signalled or waited for a child after its
+    /// first node began, or a child was still there at the end. Such a test gets no random incidents.
+    HasLastingChild = "has-lasting-child",
+    /// A delayed child process has stayed stopped while the test slept.
+    HasLateChild = "has-late-child",
+    /// A child process that was to be delayed has ended before the simulator could stop it.
+    MissesChild = "misses-child",
+    /// A task was late for its own `timeout` or `select!`.
+    Cancels = "cancels",
+    /// If the test fails, the failing task has made no new call since a timeout expired. The value is the time of the expiry in
+    /// nanoseconds, less the lateness.
+    GivesUp: u64 = "gives-up",
+    /// The expired timers that may only guard against a hang.
+    Suspects: Vec<Suspect> = "suspects",
+    /// The timer that the execution probes has expired only after the work beside that timer had begun.
+    ProbeCutsWork = "probe-cuts-work",
+    /// The scope of each timer that has fired.
+    Fired: Vec<u64> = "fired",
+    /// The user's code has polled one of tokio's resources with a limited cooperative budget.
+    UsesBudget = "uses-budget",
+    /// A task was made to use up that budget.
+    Yields = "yields",
+    /// If the test fails, it has not waited for work that the schedule holds back for longer than a test has to expect.
+    DoesNotWait = "does-not-wait",
+    /// A timer was still set when the execution ended.
+    HasTimer = "has-timer",
+    /// A `current_thread` test ran on the multi-threaded runtime.
+    IsConverted = "is-converted",
+    /// The test has asked that its set-up is not explored. The value is the last step before `explore_from_here`, or 0 if only a
+    /// race has ended the set-up.
+    SkipsSetUp: u32 = "skips-set-up",
+    /// The execution has more events than the log keeps.
+    IsTooLong = "is-too-long",
+    /// See [`IDLE_STEPS`](super::IDLE_STEPS).
+    Idles = "idles",
+    /// The execution went on beyond its limit on steps, with a clock that leaps.
+    HasLeapt = "has-leapt",
+    /// Nothing has woken the body for long, and no timer did then.
+    IsStuck = "is-stuck",
+    /// The program has panicked. The value has the callers of the first few panics.
+    Panic: Addresses = "panic",
+    /// The stack of the task or thread with this name has overflowed.
+    Overflow: String = "overflow",
+    /// The earlier access of the execution's first data race.
+    DataRace: Culprit = "data-race",
+    /// The number of plain accesses that the checks of memory have seen, if there were any.
+    CheckedAccesses: u64 = "checked-accesses",
+    /// The checks of memory have stopped at an atomic operation in assembly. The value is its file and line.
+    RunsAssembly: String = "runs-assembly",
+    /// An atomic load has returned an older value than the newest one. The culprit is the first store that a load has missed.
+    ReadsStale: Culprit = "reads-stale",
+    /// The workspace's code has used an atomic with another ordering than `SeqCst`, beside other threads or tasks.
+    HasWeakAtomics = "has-weak-atomics",
+    /// The program does not get its memory from `malloc`, so only its statics and stacks can be checked.
+    HasOtherAllocator = "has-other-allocator",
+    /// The `sometimes!` lines that the execution has evaluated.
+    Conditions: Vec<Evaluation> = "conditions",
+    /// The execution has changed a file that other executions can see, or has bound a Unix socket. So two cannot run at once.
+    SharesFiles = "shares-files",
+    /// The execution has changed a disposable path or the released target directory, and later executions see that change.
+    /// The value is the first such path.
+    LeavesFiles: String = "leaves-files",
+    /// The execution has changed the private view of the files. The value is the first path that it has changed.
+    ChangesView: String = "changes-view",
+    /// The test has looked for a file below `target/delay`, and has not found it. The test may have derived that path from
+    /// `CARGO_BIN_EXE_*`, which lies deeper than under `cargo test`. The value is the first such path.
+    MissesBuildPath: String = "misses-build-path",
+    /// The execution has paused at `explore_from_here`, as [`Limits::keeps_start`](super::Limits) asks. The list has the inode
+    /// numbers of the files that the process has in use.
+    KeepsStart: Vec<u64> = "keeps-start",
+    /// The execution did not begin at `main`, but is a fork of a process that has paused at `explore_from_here`.
+    IsFromKeptStart = "is-from-kept-start",
+    /// A task has panicked, and nobody has awaited the task. The list has the caller of that panic, or of all such panics.
+    UnjoinedPanic: Vec<u32> = "unjoined-panic",
+    /// The names of the environment variables that the program has found set.
+    ReadsVariables: Vec<String> = "reads-variables",
+    /// An execution with too many branches does not report them.
+    Branches: Vec<Branch> = "branches",
+    /// The program has tried to bind, connect or send a datagram to this address outside the test.
+    Unreachable: String = "unreachable",
+    /// The addresses and host names to which the program got no connection.
+    Refused: Vec<String> = "refused",
+    /// The ports and Unix sockets at which the test or its children have listened.
+    Binds: Vec<String> = "binds",
+    /// The execution has had a real connection.
+    UsesServer = "uses-server",
+    /// A server has closed a connection that the test still used.
+    ServerHangsUp = "server-hangs-up",
+    /// The databases that a server has created or dropped, in order.
+    Databases: Vec<Database> = "databases",
+    /// The origins whose databases the execution has all dropped again. An origin is a hash of the calls that create a database.
+    Disposable: Vec<u64> = "disposable",
+    /// The writing requests that a race cannot hold.
+    Unraced: Vec<UnracedRequest> = "unraced",
+    /// The obstacles behind which the test may have sent requests.
+    HidesRequests: Vec<Obstacle> = "hides-requests",
+    /// The test calls an actix `App` without a socket, so the callers of a race share one instance of that `App`.
+    SharesApp = "shares-app",
+    /// The execution's events name tasks after the callers of a race of requests.
+    NamesHandlers = "names-handlers",
+    /// On its servers, the execution has used only databases that it has created, and the Redis keys with these hashes.
+    OwnData: Vec<u32> = "own-data",
+    /// The number of steps that would take about as long as the execution's servers and child processes have taken.
+    OutsideWork: u64 = "outside-work",
+    /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
+    SkipsRealTime = "skips-real-time",
+    /// The test has slept in virtual time between two child processes, so the second child sees less time pass than the test.
+    SkipsTimeBeforeChild = "skips-time-before-child",
+    /// The race of the [`Scenario`](crate::scenario::Scenario) has begun.
+    Raced: RacingSteps = "raced",
+    /// The calls of a race run one after another, and the call with this name has begun and not returned.
+    OpenCall: String = "open-call",
+    /// For every few milliseconds of processor time, the running code of a dependency, or 0.
+    Samples: Addresses = "samples",
+}
+
+/// Lets these types be the value of a fact, or the items of its list.
+macro_rules! items {
+    ($($type:ty),*) => { $(impl Item for $type {})* };
+}
+
+items!(u32, u64, String, Addresses, Culprit, Incident, Obstacle, Scale);
+items!(AllowedFault, Branch, Database, Evaluation, FaultPoint, RacingSteps, SocketUse, Suspect, UnracedRequest);
 
 record! {
     /// A deviation that a complete search has to try.
@@ -284,6 +304,44 @@ record! {
     }
 }
 
+record! {
+    /// The steps of the racing calls.
+    #[derive(Copy)]
+    RacingSteps ':' {
+        first: u32,
+        /// This is `u32::MAX` while the calls still race.
+        last: u32,
+    }
+}
+
+named! {
+    /// The types of std's sockets, with their names there.
+    SocketType {
+        TcpStream = "TcpStream",
+        UdpSocket = "UdpSocket",
+        UnixStream = "UnixStream",
+        UnixDatagram = "UnixDatagram",
+    }
+}
+
+record! {
+    /// A call on a socket.
+    #[derive(Copy)]
+    SocketUse ':' {
+        /// The number of the call's stack.
+        stack: u32,
+        socket_type: SocketType,
+    }
+}
+
+record! {
+    /// A writing request that a race cannot hold.
+    UnracedRequest '\t' {
+        name: Text,
+        obstacle: Obstacle,
+    }
+}
+
 /// What an execution has made of one `sometimes!` line.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Evaluation {
@@ -301,10 +359,13 @@ impl Evaluation {
         let (place, name) = text.split_once(": ").unwrap_or_default();
         Self { place: place.to_owned(), name: name.to_owned(), held_after }
     }
+}
 
-    /// Reads what `Display` has written.
-    pub fn parse(item: &str) -> Option<Self> {
-        item.split_once(' ').map(|(step, text)| Self::new(text, step.parse().ok()))
+impl FromStr for Evaluation {
+    type Err = ();
+
+    fn from_str(item: &str) -> Result<Self, ()> {
+        item.split_once(' ').map(|(step, text)| Self::new(text, step.parse().ok())).ok_or(())
     }
 }
 

@@ -7,6 +7,7 @@ mod code;
 mod control;
 mod end;
 pub mod executable;
+mod fact_set;
 mod facts;
 mod hash;
 pub mod hook;
@@ -22,7 +23,11 @@ mod timeline;
 pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE};
 pub use control::{Control, Script};
 pub use end::{End, THREADS_MAX};
-pub use facts::{AllowedFault, Branch, Database, Evaluation, Fact, FaultPoint, Suspect};
+pub use fact_set::{Fact, Facts, Item, Learned, Value};
+pub use facts::{
+    AllowedFault, Branch, Database, Evaluation, FactName, FaultPoint, RacingSteps, SocketType, SocketUse, Suspect,
+    UnracedRequest,
+};
 pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};
 pub use library::LibraryHook;

@@ -3,7 +3,7 @@
 use super::{
     code::{Addresses, Site},
     end::End,
-    facts::Fact,
+    fact_set::Learned,
     schedule::{Deviation, Label},
     timeline::Activity,
 };
@@ -240,7 +240,7 @@ pub enum Reply {
     Stack(Addresses),
     Callable(Callable),
     Call(Call),
-    Fact(Fact, String),
+    Fact(Learned),
     /// An execution that does not say this has ended with [`End::Exit`].
     End(End, String),
     Totals(Totals),
@@ -259,7 +259,7 @@ impl fmt::Display for Reply {
             Self::Stack(stack) => write!(f, "stack {stack}"),
             Self::Callable(callable) => write!(f, "callable {callable}"),
             Self::Call(call) => write!(f, "call {call}"),
-            Self::Fact(fact, text) => write!(f, "{fact} {text}"),
+            Self::Fact(fact) => write!(f, "{fact}"),
             Self::End(end, text) => write!(f, "end {end} {text}"),
             Self::Totals(totals) => write!(f, "totals {totals}"),
             Self::Exit(status) => write!(f, "exit {status}"),
@@ -284,7 +284,7 @@ impl Reply {
             }
             ("totals", rest) => Self::Totals(rest.parse().ok()?),
             ("exit", rest) => Self::Exit(rest.parse().ok()?),
-            (fact, rest) => Self::Fact(fact.parse().ok()?, rest.to_owned()),
+            _ => Self::Fact(Learned::parse(line)?),
         })
     }
 }

@@ -108,7 +108,9 @@ impl Strategy for Bounded {
         // A search goes on after a mismatch that is known.
         let was_followed =
             (execution.passes() || execution.mismatch.is_some()) && execution.taken.len() == deviations.len();
-        let Some(branches) = branches(execution).filter(|_| was_followed && self.known.len() < SCHEDULES_MAX) else {
+        let Some(branches) =
+            execution.value(Fact::Branches).filter(|_| was_followed && self.known.len() < SCHEDULES_MAX)
+        else {
             // No higher bound can be completed without the branches of this schedule.
             *complete = complete.or(was_followed.then_some(CompleteBound { delays: 0, schedules: 1 }));
             (self.pending, self.is_truncated) = (Vec::new(), true);
@@ -127,9 +129,4 @@ impl Strategy for Bounded {
             *complete = Some(CompleteBound { delays, schedules: self.schedules });
         }
     }
-}
-
-/// `None` if the execution had too many branches to report.
-fn branches(execution: &Execution) -> Option<Vec<Branch>> {
-    execution.facts.get(&Fact::Branches)?.split_terminator('\t').map(|branch| branch.parse().ok()).collect()
 }

@@ -6,7 +6,7 @@
 
 use super::shared::{Shared, Strategy};
 use crate::execution::Execution;
-use delay_sim::wire::{Branch, Deviation, End, Fact, Fault, FaultPoint, Schedule};
+use delay_sim::wire::{Deviation, End, Fact, Fault, FaultPoint, Schedule};
 use std::collections::BTreeSet;
 
 /// How many alternatives of a point belong to the baseline.
@@ -73,7 +73,7 @@ impl Strategy for Faults {
             Some(turn) if execution.end == End::TimedOut && !turn.is_beyond_baseline => _ = self.turns.insert(turn),
             Some(Turn { point, alternative, .. }) => {
                 let FaultPoint { fault, place, deviation, .. } = &mut self.points[point];
-                if let Some(crash) = execution.items(Fact::Crashes).find_map(|crash| crash.parse::<Branch>().ok()) {
+                if let Some(crash) = execution.values(Fact::Crashes).next() {
                     deviation.alternative = deviation.alternative.min(crash.deviation.alternative);
                 }
                 shared.coverage.tried.insert(*place);

@@ -216,7 +216,7 @@ impl Injector {
             scheduler.budgets.has_left(fault).then(|| scheduler.budgets.spend(fault))?;
         }
         if injection.is_outage() && scheduler.budgets.outage_limits.is_none() {
-            scheduler.facts.learn(Fact::HasUnstatedOutage, "");
+            scheduler.facts.learn(Fact::HasUnstatedOutage);
         }
         let index = self.injected.len();
         self.injected.push(injection.clone());
@@ -243,9 +243,9 @@ impl Injector {
 
     /// Tells the search which faults took place.
     pub(crate) fn report(&self, scheduler: &mut Scheduler) {
-        scheduler.facts.set(Fact::Incident, Incident(self.injected.clone()).to_string());
+        scheduler.facts.set(Fact::Incident, &Incident(self.injected.clone()));
         if let Some(measurement) = &self.measurement {
-            scheduler.facts.set(Fact::Scale, measurement.scale(millisecond(scheduler)).to_string());
+            scheduler.facts.set(Fact::Scale, &measurement.scale(millisecond(scheduler)));
         }
     }
 }

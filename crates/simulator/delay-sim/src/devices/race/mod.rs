@@ -11,7 +11,7 @@ use crate::{
     kernel::Kernel,
     scenario::{Call, Callable, Form, Role, Scenario, Source, Status, Tempo, Text},
     scheduler::{Scheduler, Wait},
-    wire::{Effect, Fact, Kind, Reply, Settings, Site, Switch},
+    wire::{Effect, Fact, Kind, RacingSteps, Reply, Settings, Site, Switch},
 };
 use std::collections::{BTreeSet, VecDeque};
 
@@ -142,8 +142,8 @@ impl Race {
         self.stage = Stage::Before;
         scheduler.history.log.explore_from_here();
         scheduler.history.log.is_open = false;
-        scheduler.facts.learn(Fact::SkipsSetUp, "");
-        scheduler.facts.learn(Fact::Raced, &format!("{0} {0}", scheduler.steps));
+        scheduler.facts.set_once(Fact::SkipsSetUp, &0);
+        scheduler.facts.set_once(Fact::Raced, &RacingSteps { first: scheduler.steps, last: scheduler.steps });
         // No serial order has a fault.
         scheduler.budgets.clear();
         scenario.callers.len()
@@ -157,7 +157,7 @@ impl Race {
     pub(crate) fn start_racing(&mut self, scheduler: &mut Scheduler) {
         scheduler.history.log.explore_from_here();
         (self.stage, self.first_step, scheduler.history.log.is_open) = (Stage::Racing, scheduler.steps, true);
-        scheduler.facts.set(Fact::Raced, format!("{} {}", scheduler.steps, u32::MAX));
+        scheduler.facts.set(Fact::Raced, &RacingSteps { first: scheduler.steps, last: u32::MAX });
     }
 
     /// Lets the call in `slot` begin, and returns its caller.
@@ -176,7 +176,7 @@ impl Race {
 
     pub(crate) fn stop_racing(&mut self, scheduler: &mut Scheduler) {
         (self.stage, scheduler.history.log.is_open) = (Stage::After, false);
-        scheduler.facts.set(Fact::Raced, format!("{} {}", self.first_step, scheduler.steps));
+        scheduler.facts.set(Fact::Raced, &RacingSteps { first: self.first_step, last: scheduler.steps });
     }
 
     /// The last call of the scenario has returned, so the racing callers may end.

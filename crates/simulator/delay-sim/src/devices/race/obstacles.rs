@@ -2,9 +2,9 @@
 
 use crate::{
     http::{self, Message},
-    scenario::Obstacle,
+    scenario::{Obstacle, Text},
     scheduler::Scheduler,
-    wire::Fact,
+    wire::{Fact, UnracedRequest},
 };
 
 /// The test sends `bytes` past an `obstacle`. They count if they begin a writing request.
@@ -12,13 +12,13 @@ pub(crate) fn note_request(scheduler: &mut Scheduler, bytes: &[u8], obstacle: Ob
     let line = bytes.split(|byte| *byte == b'\n').next().filter(|line| http::begins_request(line));
     if let Some(request) = line.and_then(|line| Message::request(&[line, b"\n\n"].concat())).filter(Message::is_writing)
     {
-        scheduler.facts.learn_item(Fact::Unraced, &format!("{}: {obstacle}", request.name()));
+        scheduler.facts.push_new(Fact::Unraced, &UnracedRequest { name: Text(request.name()), obstacle });
     }
 }
 
 /// The test may send requests that an `obstacle` hides.
 pub(crate) fn note_hidden(scheduler: &mut Scheduler, obstacle: Obstacle) {
-    scheduler.facts.learn_item(Fact::HidesRequests, &obstacle.to_string());
+    scheduler.facts.push_new(Fact::HidesRequests, &obstacle);
 }
 
 /// The test sends `bytes` to a socket of its own, or to one `outside` its process.

@@ -53,11 +53,11 @@ impl Created {
         }
     }
 
-    /// The text of [`Fact::Disposable`](crate::wire::Fact::Disposable).
-    pub(crate) fn disposable(&self) -> Option<String> {
+    /// The value of [`Fact::Disposable`](crate::wire::Fact::Disposable).
+    pub(crate) fn disposable(&self) -> Option<Vec<u64>> {
         let is_kept = |origin| self.creations.iter().any(|it| it.origin == origin && it.database.exists);
         let dropped = self.creations.iter().filter(|it| !is_kept(it.origin));
-        Some(dropped.map(|it| it.origin.to_string() + "\t").collect::<String>()).filter(|text| !text.is_empty())
+        Some(dropped.map(|it| it.origin).collect::<Vec<_>>()).filter(|origins| !origins.is_empty())
     }
 
     /// The databases of these `origins` that a `connection` has created, and that still exist.
@@ -86,7 +86,7 @@ mod tests {
             created.sends(0, &[sql::read(format!("{verb} DATABASE {name}").as_bytes()).statement], origin);
             created.confirms(0, 0, Database { name: mix_bytes(0, name), exists: verb == "CREATE" });
         }
-        assert_eq!(created.disposable().unwrap(), "1\t");
+        assert_eq!(created.disposable().unwrap(), [1]);
         assert!(created.left_by(0, &[1, 3].into()).is_empty());
         assert!(created.left_by(0, &[2].into()).iter().map(|it| &it.name).eq(["c"]));
     }

@@ -41,7 +41,7 @@ impl Servers {
         let reader = &mut self.connections[connection].reader;
         let changes = reader.take_databases();
         for database in &changes {
-            scheduler.facts.text_mut(Fact::Databases).extend([database.to_string(), "\t".to_owned()]);
+            scheduler.facts.push(Fact::Databases, database);
             self.created.confirms(connection, reader.postgres().map_or(0, |it| it.database), *database);
             if let Some(session) = reader.postgres().filter(|_| database.exists) {
                 self.data.databases.extend([database.name, session.database]);
@@ -54,11 +54,11 @@ impl Servers {
         true
     }
 
-    /// The text of [`Fact::OwnData`], if that fact holds.
-    pub(crate) fn own_data(&self) -> Option<String> {
+    /// The value of [`Fact::OwnData`], if that fact holds.
+    pub(crate) fn own_data(&self) -> Option<Vec<u32>> {
         let (ServerData { databases, keys, is_unknown }, connections) = (&self.data, &self.connections);
         let mut sessions = connections.iter().filter_map(|connection| connection.reader.postgres());
         let is_own = !connections.is_empty() && !is_unknown && sessions.all(|it| databases.contains(&it.database));
-        is_own.then(|| keys.iter().map(|key| key.to_string() + "\t").collect())
+        is_own.then(|| keys.iter().copied().collect())
     }
 }

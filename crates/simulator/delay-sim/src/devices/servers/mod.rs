@@ -173,7 +173,7 @@ impl Servers {
 
     pub(crate) fn add_outside_work(&mut self, scheduler: &mut Scheduler, steps: u64) {
         self.work += steps;
-        scheduler.facts.set(Fact::OutsideWork, self.work.to_string());
+        scheduler.facts.set(Fact::OutsideWork, &self.work);
     }
 
     /// Connects the program's `socket` to a new relay, and returns the index of the connection.
@@ -203,7 +203,7 @@ impl Servers {
             node: scheduler.history.overlaps.cause,
             reader: Reader::default(),
         });
-        scheduler.facts.learn(Fact::UsesServer, "");
+        scheduler.facts.learn(Fact::UsesServer);
         self.add_outside_work(scheduler, WORK_PER_CONNECTION);
         Ok(self.connections.len() - 1)
     }
@@ -483,7 +483,7 @@ impl Servers {
         }
         (it.is_awaited, it.has_hung_up) = (false, bytes.is_empty());
         if it.has_hung_up && !it.is_shut {
-            scheduler.facts.learn(Fact::ServerHangsUp, "");
+            scheduler.facts.learn(Fact::ServerHangsUp);
         }
     }
 

@@ -100,7 +100,7 @@ fn a_crash_offers_lost_writes_only_before_a_sync_or_an_output() {
         }
     }
     assert_eq!(offered(&scheduler), [1, 4, 4, 2]);
-    assert_eq!(fault_points.crash_points(&scheduler).unwrap(), "4");
+    assert_eq!(fault_points.crash_points(&scheduler), Some(4));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::{
         Scheduler, Wait,
         tests::program::{self, line, schedule},
     },
-    wire::{Evaluation, Kind, MILLISECOND},
+    wire::{Kind, MILLISECOND},
 };
 
 /// An execution in which `main` runs. See [`schedule`] for the parameters.
@@ -36,8 +36,7 @@ fn a_condition_is_reported_with_the_step_at_which_it_first_held() {
         conditions.note_condition(&scheduler, "a.rs:1: full", holds);
         conditions.note_condition(&scheduler, "a.rs:2: with\ttab", false);
     }
-    let text = conditions.evaluations().unwrap();
-    let found: Vec<_> = text.split('\t').filter_map(Evaluation::parse).map(|it| (it.name, it.held_after)).collect();
+    let found: Vec<_> = conditions.evaluations().unwrap().into_iter().map(|it| (it.name, it.held_after)).collect();
     assert_eq!(found, [("full".to_owned(), Some(2)), ("with tab".to_owned(), None)]);
 }
 

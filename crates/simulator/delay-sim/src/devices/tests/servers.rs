@@ -89,7 +89,7 @@ fn the_data_of_a_test_is_its_own_only_if_all_its_keys_are_known() {
     let keys = |request| {
         let (mut scheduler, mut devices) = start("rr", &[]);
         serve(&mut scheduler, &mut devices, &["*2\r\n$3\r\nGET\r\n$1\r\na\r\n", request]);
-        devices.servers.own_data().map(|text| text.matches('\t').count())
+        devices.servers.own_data().map(|keys| keys.len())
     };
     assert_eq!(keys("*2\r\n$4\r\nINCR\r\n$1\r\na\r\n"), Some(1));
     assert_eq!(keys("*2\r\n$4\r\nINCR\r\n$1\r\nb\r\n"), Some(2));

@@ -127,7 +127,7 @@ fn a_panic_fails_the_test_if_the_body_goes_on_and_never_joins_the_task() {
         scheduler.facts.has(Fact::UnjoinedPanic)
     };
     assert!(fails("rr", Tasks::future_is_polled));
-    assert!(fails("rr", |_, scheduler| scheduler.facts.end = End::Deadlock));
+    assert!(fails("rr", |_, scheduler| scheduler.end = End::Deadlock));
     assert!(!fails("rr no-task-panics", Tasks::future_is_polled));
     assert!(!fails("rr", |_, _| {}));
     assert!(!fails("rr", |tasks, scheduler| {

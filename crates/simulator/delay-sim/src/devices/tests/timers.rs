@@ -6,13 +6,12 @@ use crate::{
         Devices,
         guards::{FailurePlace, Guards},
     },
-    history::facts::Facts,
     scheduler::{
         Scheduler,
         lateness::Timer,
         tests::program::{X, Y, Z, line},
     },
-    wire::{Fact, Kind, MILLISECOND, Suspect},
+    wire::{Fact, Facts, Kind, MILLISECOND},
 };
 
 const TIMEOUT: Timer = Timer { stack: 77, scope: 78, is_timeout: true, is_own_sleep: false };
@@ -54,7 +53,7 @@ fn a_test_gives_up_unless_it_makes_a_new_call_or_retries() {
 
 #[test]
 fn a_timeout_is_no_suspect_if_the_test_inspects_what_was_changed_before() {
-    let suspect = |facts: Facts| facts.text(Fact::Suspects).parse().ok().map(|it: Suspect| it.scope);
+    let suspect = |facts: Facts| facts.values(Fact::Suspects).next().map(|it| it.scope);
     assert_eq!(suspect(fail_after_timeout(|guards, scheduler| call(guards, scheduler, 2, Y))), Some(TIMEOUT.scope));
     assert_eq!(suspect(fail_after_timeout(|guards, scheduler| call(guards, scheduler, 2, X))), None);
 }

@@ -289,7 +289,7 @@ impl Files {
             }
             let is_node = !scheduler.workloads.is_in_test_process(call.host);
             if is_node && self.disk.note_writer(call.host, file) && !scheduler.facts.has(Fact::NodesShareFile) {
-                scheduler.facts.learn(Fact::NodesShareFile, &shown(path));
+                scheduler.facts.set(Fact::NodesShareFile, &shown(path));
             }
             self.mappings.update(file, &before, &after);
             self.disk.change_contents(call, file, &before, &after);

@@ -52,8 +52,8 @@ impl SharedDescriptors {
     }
 
     /// The numbers of the inodes in use, with spaces between them. cargo-delay must not replace those files by copies.
-    pub(crate) fn inodes_in_use(&self) -> String {
-        self.in_use.iter().map(|(_, number)| number.to_string()).collect::<Vec<_>>().join(" ")
+    pub(crate) fn inodes_in_use(&self) -> Vec<u64> {
+        self.in_use.iter().map(|(_, number)| *number).collect()
     }
 
     fn files(&self) -> impl Iterator<Item = &Saved> {

@@ -21,7 +21,7 @@ use crate::{
         judge::{Denial, Effect, Judge},
         signatures::{Arguments, Name, Operand, Signature, socket_path},
     },
-    wire::{End, Fact, Reply},
+    wire::{End, Learned, Reply},
 };
 use std::{
     cell::Cell,
@@ -75,8 +75,8 @@ fn judge() -> Option<&'static Judge> {
 }
 
 /// Reports a `fact` to cargo-delay, once in each execution.
-pub(crate) fn learn(fact: Fact) {
-    judge().inspect(|judge| judge.learn(&[fact], "".as_ref()));
+pub(crate) fn learn(fact: impl Into<Learned>) {
+    judge().inspect(|judge| judge.learn(fact));
 }
 
 /// Whether the present call is the test's, in a run outside the simulation.

@@ -62,7 +62,7 @@ impl RealServers {
         end: End,
         text: &str,
     ) -> ! {
-        scheduler.facts.end = end;
+        scheduler.end = end;
         driver::tell_end(end, text);
         self.clean_up(scheduler, devices, activity);
         driver::reply(scheduler, devices);

@@ -39,7 +39,7 @@ pub(crate) struct Admission {
 impl Admission {
     /// Notes that the test has bound the real socket `fd`, so that a refusal there is part of the test. The kernel may have chosen the name.
     pub(crate) fn binds_unix(&mut self, scheduler: &mut Scheduler, fd: i32) {
-        scheduler.facts.learn(Fact::SharesFiles, "");
+        scheduler.facts.learn(Fact::SharesFiles);
         // SAFETY: zeros are a valid address, and the kernel writes no more than `size` bytes of it.
         unsafe {
             let (mut bound, mut size) =
@@ -49,7 +49,7 @@ impl Admission {
                 self.own_sockets.extend(identity(&name));
                 scheduler
                     .facts
-                    .learn_item(Fact::Binds, &Address::unix(&guard::visible(name.into()).to_string_lossy()).binding());
+                    .push_new(Fact::Binds, &Address::unix(&guard::visible(name.into()).to_string_lossy()).binding());
             }
         }
     }
@@ -74,9 +74,9 @@ impl Admission {
 impl Outside {
     /// Notes that the test has got no connection to a host or an `address` that may be outside it.
     pub(crate) fn refuses(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, address: &str) {
-        if scheduler.facts.learn_item(Fact::Refused, address) {
+        if scheduler.facts.push_new(Fact::Refused, &address.to_owned()) {
             // The execution may wait for that server until it is killed.
-            driver::tell(Fact::Refused, scheduler.facts.text(Fact::Refused));
+            driver::tell_known(scheduler, Fact::Refused);
         }
         if self.admission.count_refusal(scheduler.clock.now()) {
             self.end(scheduler, devices, End::Cut, "");
@@ -101,7 +101,7 @@ impl Outside {
             let mut children = self.activity.children();
             if !listeners.is_empty() && children.any(|child| listeners.iter().any(|it| it.is_held_by(child))) {
                 drop(children);
-                scheduler.facts.learn_item(Fact::Binds, &address.binding());
+                scheduler.facts.push_new(Fact::Binds, &address.binding());
                 return Some(Link::connect(to, size, true));
             }
         }

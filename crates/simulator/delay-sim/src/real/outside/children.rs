@@ -46,7 +46,7 @@ impl RealChildren {
     /// The test has started a child.
     pub(super) fn add(&mut self, scheduler: &mut Scheduler) {
         if self.has_skipped_time {
-            scheduler.facts.learn(Fact::SkipsTimeBeforeChild, "");
+            scheduler.facts.learn(Fact::SkipsTimeBeforeChild);
         }
         self.has_started = true;
     }

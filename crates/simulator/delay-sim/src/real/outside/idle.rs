@@ -81,7 +81,7 @@ impl Outside {
             }
             if self.patience(scheduler, devices, jump) <= self.activity.silence {
                 if self.activity.has_children || !self.servers.links.is_empty() {
-                    scheduler.facts.learn(Fact::SkipsRealTime, "");
+                    scheduler.facts.learn(Fact::SkipsRealTime);
                 }
                 self.children.has_skipped_time = true;
                 return false;

@@ -73,7 +73,7 @@ impl RealServers {
             for left in devices.servers.created.left_by(connection, &self.disposable) {
                 if execute(&mut session, &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", left.name)) {
                     let dropped = Database { exists: false, ..left.database };
-                    scheduler.facts.text_mut(Fact::Databases).extend([dropped.to_string(), "\t".to_owned()]);
+                    scheduler.facts.push(Fact::Databases, &dropped);
                 }
             }
             session.write(TERMINATE, true);

@@ -19,7 +19,7 @@ pub(super) fn pass_real_time(scheduler: &mut Scheduler, time: Duration) {
 pub(super) fn account_for(scheduler: &mut Scheduler, work: Duration) {
     match scheduler.limits.pace {
         _ if work < SLOW_WORK => {}
-        Pace::Virtual => scheduler.facts.learn(Fact::SkipsRealTime, ""),
+        Pace::Virtual => scheduler.facts.learn(Fact::SkipsRealTime),
         Pace::Sleeps | Pace::All => pass_real_time(scheduler, work),
     }
 }

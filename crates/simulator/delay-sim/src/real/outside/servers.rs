@@ -222,6 +222,6 @@ fn receive_from_server(
     }
     if devices.servers.note_databases(scheduler, connection) {
         // The execution may be killed before it answers.
-        driver::tell(Fact::Databases, scheduler.facts.text(Fact::Databases));
+        driver::tell_known(scheduler, Fact::Databases);
     }
 }
