@@ -20,7 +20,10 @@ extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
             sim.memory.acquire_all();
             answer
         }
-        Err(_) => request.parse().is_ok_and(|hook| super::libraries::hear_library(&mut sim, hook, text)),
+        Err(_) => match request.parse() {
+            Ok(hook) => super::libraries::hear_library(&mut sim, hook, text),
+            Err(_) => sim.end(End::Unsupported, OTHER_RELEASE),
+        },
     })
 }
 
@@ -94,6 +97,9 @@ impl Sim {
         true
     }
 }
+
+const OTHER_RELEASE: &str =
+    "its delay-tokio or delay-testkit is from another release than cargo-delay; update them together";
 
 /// The test calls `explore_from_here`.
 fn end_set_up(sim: &mut Sim) {

@@ -1,7 +1,7 @@
 //! The requests that a test makes itself, through `delay-testkit`, `delay-tokio` or `sometimes!`.
 //!
-//! Users link those packages, perhaps of another release than their command's. So these requests cross as text, and their names
-//! never change. A name that the simulator does not know is answered with false. `tests/tidy` checks the names that we send.
+//! Users link those packages, perhaps of another release than their command's. So these requests cross as text, and a name never
+//! changes its meaning. A name that the simulator does not know leaves the test open. `tests/tidy` checks the names that we send.
 
 use crate::text::named;
 
