@@ -101,7 +101,8 @@ impl Session {
     pub(super) fn replay(&mut self, path: &Path) -> Result<Ended, Halt> {
         let (then, Staged { run: (schedule, execution), .. }) = self.load_and_run(path)?;
         let replayed = self.compare(&then, &schedule, &execution)?;
-        if replayed.outcome == ReplayOutcome::AsRecorded && schedule != then.incident.schedule {
+        let has_moved = schedule != then.incident.schedule || execution.taken.len() < schedule.deviations.len();
+        if replayed.outcome == ReplayOutcome::AsRecorded && has_moved {
             self.emitter.send(Event::Warning { text: MOVED.to_owned() });
         }
         self.emitter.send(Event::Replayed(replayed));

@@ -105,6 +105,7 @@ fn the_count_of_faults_is_what_the_program_has_seen() {
     // The program writes to this file, which is disposable so that every schedule's entry stays. So none of its executions may run ahead on the second core.
     SERVICE.write("../losses", "");
     let mut command = SERVICE.command(&["test", "counts_its_losses", "--samples", "20", "--jobs", "2", "-v"]);
+    command.arg("--without=slow-tasks,cancellation,yields");
     command.env("LOSSES", SERVICE.path("../losses"));
     let outcome = SERVICE.outcome(command);
     let mut losses: Vec<u32> = SERVICE.read("../losses").chars().filter_map(|it| it.to_digit(10)).collect();

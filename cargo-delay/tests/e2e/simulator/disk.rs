@@ -56,7 +56,8 @@ fn a_power_cut_is_reported_with_what_it_has_lost() {
 #[test]
 fn an_old_pin_whose_crash_the_disk_no_longer_allows_is_dormant() {
     let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/traces/half-a-write.trace");
-    SERVICE.delay_alone(&["show", trace, "--format=text"]).ends_with(0).says(&["keeps half of the unsynced end"]);
+    let shown = SERVICE.delay_alone(&["show", trace, "--format=text"]).ends_with(0).stdout;
+    assert!(shown.contains("keeps half of the unsynced end of a file"), "{shown}");
     SERVICE.delay(&["pin", trace]).ends_with(0).says(&["it is dormant"]);
     explore("100", "half_a_write --strict").ends_with(0).says(&["is dormant"]).does_not_say("fixed:");
 }

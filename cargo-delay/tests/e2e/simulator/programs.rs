@@ -35,7 +35,7 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
     ]);
     explore_in(&project, "--test all --samples 5 real::").ends_with(0).says_each(&[
         "were not explored: `sh` is none of the workspace's binaries",
-        "were not explored: `probe` calls `fork`",
+        "were not simulated, because `probe` calls `fork`",
         "it connects to 127.0.0.1:1; `--server 127.0.0.1:1` allows that",
         "`own-malloc` replaces `malloc`",
         "`probe` is among the `real-binaries`",

@@ -10,6 +10,9 @@ use crate::{
     wire::{Act, Control, End, Fact, Fault, Kind, parse_fault},
 };
 
+const OTHER_RELEASE: &str =
+    "its delay-tokio or delay-testkit is from another release than cargo-delay; update them together";
+
 #[unsafe(no_mangle)]
 extern "C" fn delay_sim_control(request: Slice, text: Slice) -> bool {
     let (request, text) = (request.as_str(), text.as_str());
@@ -97,9 +100,6 @@ impl Sim {
         true
     }
 }
-
-const OTHER_RELEASE: &str =
-    "its delay-tokio or delay-testkit is from another release than cargo-delay; update them together";
 
 /// The test calls `explore_from_here`.
 fn end_set_up(sim: &mut Sim) {
