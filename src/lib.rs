@@ -58,7 +58,10 @@ pub use delay_formats::settings::fault::{Faults, Time};
 #[cfg(feature = "controlled")]
 pub use delay_formats::{
     coverage::Coverage,
-    settings::{Algorithm, Cache, End, Execution, Fingerprints, Granularity, Inputs, Mode, Panics, Reduction, Waiting},
+    settings::{
+        Algorithm, Algorithm as Mode, Cache, End, Execution, Fingerprints, Granularity, Inputs, Panics, Reduction,
+        Waiting,
+    },
     trace::Trace,
     verdict::{Stop, Unsupported},
 };

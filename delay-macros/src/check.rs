@@ -110,7 +110,7 @@ const KEYS: &[(&str, Takes)] = &[
 ];
 
 const MODES: Words = Words {
-    of: "Algorithm",
+    of: "Mode",
     variants: &[
         ("ses", "Ses"),
         ("ss", "Ss"),

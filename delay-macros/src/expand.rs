@@ -161,10 +161,6 @@ fn call(facade: &TokenStream, Call { method, argument, span }: &Call) -> TokenSt
         }
         Argument::Variant { of: "Time", name: "Real" } => return quote_spanned! {span=> .real_time() },
         Argument::Variant { of: "BeyondBound", name: "Auto" } => return quote_spanned! {span=> .beyond_bound_auto() },
-        Argument::Variant { of: "Algorithm", name } => {
-            let name = Ident::new(name, span);
-            return quote_spanned! {span=> .algorithm(#facade::Algorithm::#name) };
-        }
         Argument::Variant { of, name } => {
             let (of, name) = (Ident::new(of, span), Ident::new(name, span));
             quote_spanned! {span=> #facade::#of::#name }

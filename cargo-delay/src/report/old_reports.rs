@@ -1,5 +1,7 @@
-//! Migrates a saved report of version 6 or older, in which reports, summaries and stale pins are only text.
-//! The numbers of a search had other names, and its settings were not among them.
+//! Migrates the saved reports of older versions.
+//!
+//! Up to version 6, reports, summaries and stale pins are only text. The numbers of a search had other names, and its settings
+//! were not among them. Up to version 7, the coverage has fields that say nothing of their own.
 //!
 //! The words that this file looks for are those of the releases that wrote such reports, so they never change.
 
@@ -11,8 +13,32 @@ use delay_formats::{
 };
 use serde_json::{Value, json};
 
-/// Gives the JSON of an old `report` the form of the present version. What is malformed stays so, for the caller to refuse.
-pub(super) fn migrate(report: &mut Value) {
+/// Gives the JSON of a `report` of this `version` the present form. What is malformed stays so, for the caller to refuse.
+pub(super) fn migrate(report: &mut Value, version: u32) {
+    if version <= 6 {
+        parse_text(report);
+    }
+    if version <= 7 {
+        remove_redundant_fields(report);
+    }
+}
+
+/// Removes `mode`, which follows from `algorithm`, and the `idle` of each bound. Only the inexact bounds of version 5 had a value there.
+fn remove_redundant_fields(report: &mut Value) {
+    let remove = |object: &mut Value, field| object.as_object_mut()?.remove(field);
+    for coverage in items(report, "tests").filter_map(|test| test.pointer_mut("/finished/covered/coverage")) {
+        remove(coverage, "mode");
+        if let Some(bound) = coverage.get_mut("bounded") {
+            remove(bound, "idle");
+        }
+        for bound in items(coverage, "longer_bounds") {
+            remove(bound, "idle");
+        }
+    }
+}
+
+/// Turns the text of a report of version 6 or older into values.
+fn parse_text(report: &mut Value) {
     for test in items(report, "tests").filter(|test| test.is_object()) {
         for report in items(test, "findings").filter_map(|finding| finding.get_mut("report")) {
             *report = report.as_str().map_or(Value::Null, |text| json!(Report::from(text)));
@@ -51,7 +77,7 @@ fn with_coverage(mut covered: Value) -> Option<Value> {
     totals["one_fault"] = json!(one_fault);
     let algorithm = Algorithm::named(settings["mode"].as_str()?)?;
     let renamed = json!({
-        "algorithm": algorithm, "mode": algorithm.mode(), "part": { "of": shard }, "max_delays": number("max_delays"),
+        "algorithm": algorithm, "part": { "of": shard }, "max_delays": number("max_delays"),
         "cache": settings["cache"], "fingerprints": settings["fingerprints"], "reduction": settings["reduction"],
         "cache_max": Limits { cache: number("max_cache"), ..Limits::default() }.cache_max(),
         "lassos": lassos, "probed": probed.unwrap_or(0.into()), "totals": totals,
@@ -117,6 +143,19 @@ mod tests {
     }
 
     #[test]
+    fn every_bound_of_versions_5_to_7_loses_its_idle() {
+        let report = |bound: Value| {
+            let coverage = json!({ "algorithm": "pb", "bounded": bound, "longer_bounds": [bound, bound] });
+            json!({ "tests": [{ "finished": { "covered": { "coverage": coverage } }, "pins": [] }] })
+        };
+        for version in 5..=7 {
+            let mut old = report(json!({ "delays": 1, "idle": 64 }));
+            migrate(&mut old, version);
+            assert_eq!(old, report(json!({ "delays": 1 })));
+        }
+    }
+
+    #[test]
     fn a_search_with_an_unknown_setting_is_refused() {
         assert!(migrated(|_| ()).is_some() && migrated(|it| it["settings"]["mode"] = "dpor".into()).is_none());
     }
@@ -129,7 +168,7 @@ mod tests {
         let finished =
             json!({ "verdict": "passed", "summary": text, "coverage": "its first schedule offers no choice" });
         let mut report = json!({ "tests": [{ "warnings": warnings, "finished": finished }, { "finished": null }, 7] });
-        migrate(&mut report);
+        migrate(&mut report, 6);
         let pins: Vec<Pin> = serde_json::from_value(report["tests"][0]["pins"].take()).unwrap();
         let state = PinState::Stale { missing: "b ends".to_owned() };
         assert_eq!(pins, [Pin { name: "a@1".to_owned(), state, path: "delay-snapshots/a@1.snap".to_owned() }]);

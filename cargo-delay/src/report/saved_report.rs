@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use std::{fs, path::Path};
 
 /// The version of the file. A change of any field, here, of [`Status`] or in what the protocol says of a test, is a new one.
-const VERSION: u32 = 7;
+const VERSION: u32 = 8;
 
-/// Version 4 has neither partitions nor risks. Up to version 6, reports and summaries are text, which `old_reports.rs` reads.
+/// Version 4 has neither partitions nor risks. `old_reports.rs` migrates the older versions.
 const OLDEST_VERSION: u32 = 4;
 
 /// How a run went.
@@ -111,9 +111,7 @@ impl SavedReport {
             )));
         }
         let mut report = serde_json::from_str(text).map_err(no_report)?;
-        if report_version < VERSION {
-            old_reports::migrate(&mut report);
-        }
+        old_reports::migrate(&mut report, report_version);
         serde_json::from_value(report).map_err(no_report)
     }
 }
@@ -194,6 +192,20 @@ mod tests {
         );
     }
 
+    #[test]
+    fn a_report_of_version_7_loses_only_its_redundant_fields() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reports/version-7.json");
+        let then = fs::read_to_string(&path).unwrap();
+        let report = SavedReport::load(&path).unwrap();
+        let mut now = serde_json::to_value(&report).unwrap();
+        for test in now["tests"].as_array_mut().unwrap() {
+            let coverage = &mut test["finished"]["covered"]["coverage"];
+            coverage["mode"] = coverage["algorithm"].clone();
+        }
+        // To `holds`, a missing field is null.
+        assert!(then.contains("\"idle\": null") && holds(&now, &serde_json::from_str(&then).unwrap()));
+    }
+
     /// Whether `now` has every field of `then`, with its value.
     fn holds(now: &Value, then: &Value) -> bool {
         match then {
@@ -215,8 +227,8 @@ mod tests {
         assert!(refused("").contains("report.json: it was not written by `cargo delay test --report`"));
         assert!(refused(&report[..report.len() - 9]).contains("it was not written by"), "cut short");
         assert!(
-            refused(&report.replace("report_version\":7", "report_version\":1"))
-                .contains("it is of version 1, this cargo-delay reads 4 to 7")
+            refused(&report.replace("report_version\":8", "report_version\":1"))
+                .contains("it is of version 1, this cargo-delay reads 4 to 8")
         );
         assert!(refused(&report.replace("1/1", "3/2")).contains("\"3/2\" is not a shard"));
         fs::remove_file(&path).unwrap();

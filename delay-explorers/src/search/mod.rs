@@ -32,7 +32,7 @@ pub mod surveys;
 use crate::any::AnyExplorer;
 use budget::Budget;
 pub use context::{Context, Outcome, Program, finding};
-use delay_formats::settings::{Algorithm, Mode, Reduction, Settings};
+use delay_formats::settings::{Algorithm, Family, Reduction, Settings};
 pub use execution::run::{Ran, run};
 use exhaustive::{dpor, hybrid, pb, turns};
 use sampling::{random, ss};
@@ -47,12 +47,12 @@ pub fn search(
     keep: &Keep<'_>,
 ) -> Outcome {
     let context = &Context { program, explorer, settings, budget: *budget };
-    match settings.mode {
-        Mode::Ses if settings.variant == Some(Algorithm::Pb) => pb::search(context),
-        Mode::Ses if settings.reduction == Reduction::Dpor => dpor::search(context),
-        Mode::Ses => turns::search(context, keep).0,
-        Mode::Ss => ss::search(context, keep),
-        Mode::SesSs => hybrid::search(context, keep),
-        Mode::Random => random::search(context, keep),
+    match settings.mode.family() {
+        Family::Exhaustive if settings.mode == Algorithm::Pb => pb::search(context),
+        Family::Exhaustive if settings.reduction == Reduction::Dpor => dpor::search(context),
+        Family::Exhaustive => turns::search(context, keep).0,
+        Family::Stratified => ss::search(context, keep),
+        Family::Hybrid => hybrid::search(context, keep),
+        Family::Random => random::search(context, keep),
     }
 }

@@ -25,7 +25,7 @@ async fn two_pairs() {
 
 #[test]
 fn every_search_comes_between_two_sends() {
-    for mode in Mode::ALL {
+    for mode in [Mode::Ses, Mode::Ss, Mode::SesSs, Mode::Random] {
         finds(&CHECKER.mode(mode).samples(200).max_delays(4), "torn", two_pairs);
     }
     finds(&CHECKER.jobs(2).mode(Mode::Ses).reduction(delay::Reduction::None), "torn", two_pairs);

@@ -9,7 +9,7 @@ use delay_explorers::{
 };
 use delay_formats::{
     settings::{
-        Limits, Mode, Settings,
+        Algorithm, Limits, Settings,
         splits::{Class, Splits},
     },
     verdict::{Conclusion, Stop},
@@ -45,7 +45,7 @@ fn a_random_execution_is_followed_to_the_same_end() {
     let (explorer, never) = (AnyExplorer::Rtc(RunToCompletion::default()), AtomicBool::new(false));
     let budget = Budget::start(Limits::default(), &never, &|_, _| ());
     for seed in 0..10 {
-        let settings = Settings { mode: Mode::Random, seed, ..Settings::default() };
+        let settings = Settings { mode: Algorithm::Random, seed, ..Settings::default() };
         let Conclusion::Finished(Stop::Found(found)) =
             search(lazy, &explorer, &settings, &budget, &Keep::nowhere()).stop
         else {

@@ -101,7 +101,7 @@ fn what_was_saved_survives_a_crash_whether_learned_or_live() {
 fn every_mode_finds_unsaved_state_and_its_trace_replays() {
     let body = || async { count_from::<false>(5) };
     assert!(checker(Faults::NONE).check(body).is_complete());
-    for mode in Mode::ALL {
+    for mode in [Mode::Ses, Mode::Ss, Mode::SesSs, Mode::Random] {
         let failure = checker(Faults::NONE.crash(1).restart(1)).mode(mode).check(body).failure.unwrap();
         assert!(failure.violation.to_string().contains("a count came twice"), "{}", failure.violation);
         assert_eq!(Checker::new().replay(&failure.trace, body), failure.trace);

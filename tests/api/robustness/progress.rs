@@ -14,7 +14,7 @@ use delay_explorers::{
         surveys::scout::Splitter,
     },
 };
-use delay_formats::settings::{Limits, Mode, Settings, Shard};
+use delay_formats::settings::{Algorithm, Limits, Settings, Shard};
 use delay_harness::harness::Erased;
 use std::{
     sync::{
@@ -103,7 +103,7 @@ fn samplers_report_the_states_of_the_exhaustive_search() {
 
 #[test]
 fn threads_that_sample_report_the_samples_of_all() {
-    let settings = Settings { mode: Mode::Random, samples: Some(200), jobs: 2, ..Settings::default() };
+    let settings = Settings { mode: Algorithm::Random, samples: Some(200), jobs: 2, ..Settings::default() };
     let (reports, outcome) = reports(Limits::default(), |program, explorer, budget| {
         search(program, explorer, &settings, &budget, &Keep::nowhere())
     });

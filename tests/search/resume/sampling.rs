@@ -54,15 +54,7 @@ fn samples_go_on_with_the_next_number() {
             150,
         ),
         (Settings { mode: Mode::Random, samples: Some(4_500), ..Settings::default() }, 2_000),
-        (
-            Settings {
-                mode: Mode::Random,
-                variant: Some(delay::Algorithm::Pct),
-                samples: Some(4_500),
-                ..Settings::default()
-            },
-            2_000,
-        ),
+        (Settings { mode: Mode::Pct, samples: Some(4_500), ..Settings::default() }, 2_000),
     ] {
         let body = Erased(&fan_in);
         let whole = Subject { settings, ..Subject::new(&body) }.whole();

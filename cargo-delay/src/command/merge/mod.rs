@@ -332,7 +332,7 @@ mod tests {
     fn sampled(shard: Shard, settings: &[(&str, &str)]) -> Covered {
         let all = [("mode", "ss"), ("expect", "pass")].iter().chain(settings);
         let settings: BTreeMap<_, _> = all.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        let mode = settings["mode"].parse::<Algorithm>().unwrap().mode();
+        let mode = settings["mode"].parse::<Algorithm>().unwrap();
         let (strata, empty) = (
             vec![Stratum { delays: 1, samples: 50, exact: 50 }],
             Coverage::new(&Settings { mode, shard, ..Settings::default() }),
@@ -572,7 +572,7 @@ mod tests {
     fn settings_of_another_version_are_refused() {
         let mut foreign = serde_json::to_value(sampled(shard(1, 2), &[])).unwrap();
         assert!(serde_json::from_value::<Covered>(foreign.clone()).is_ok());
-        foreign["coverage"]["mode"] = "dpor".into();
+        foreign["coverage"]["algorithm"] = "dpor".into();
         let error = serde_json::from_value::<Covered>(foreign).unwrap_err().to_string();
         assert!(error.contains("dpor"), "{error}");
     }

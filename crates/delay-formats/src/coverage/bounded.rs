@@ -24,7 +24,7 @@ impl Coverage {
     /// The size of this search as a bound with so many delays. It does not check that the search has completed that bound.
     pub fn up_to(&self, delays: u32) -> Bounded {
         let states = self.states_per_bound.last().copied().unwrap_or(self.states);
-        Bounded { delays, states, steps: self.longest, reach: None, idle: None }
+        Bounded { delays, states, steps: self.longest, reach: None }
     }
 
     /// The bounds that are covered, by ascending delays and descending reach.
@@ -159,8 +159,8 @@ mod tests {
         let baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
         let mut coverage = Coverage { baseline, probed: 80, ..Coverage::new(&Settings::default()) };
         assert_eq!(coverage.pass_summary(&Stop::Time).to_string(), "no failure found in 87 schedules");
-        coverage.add_bound(Bounded { delays: 1, states: 1, steps: 9, reach: None, idle: None });
-        coverage.add_bound(Bounded { delays: 3, states: 1, steps: 9, reach: Some(2_000_000), idle: None });
+        coverage.add_bound(Bounded { delays: 1, states: 1, steps: 9, reach: None });
+        coverage.add_bound(Bounded { delays: 3, states: 1, steps: 9, reach: Some(2_000_000) });
         assert_eq!(coverage.pass_summary(&Stop::Time).to_string(), "no failure found with up to 1 delay");
         coverage.max_delays = Some(3);
         coverage.totals.one_fault = Some(FaultReach { schedules: 9, before: None, delays: None, assumptions: 0 });
@@ -176,14 +176,14 @@ mod tests {
     fn only_bounds_that_no_other_includes_are_kept() {
         let mut coverage = Coverage::new(&Settings::default());
         for (delays, millis) in [(1, 500), (3, 200), (2, 100), (1, 12_345), (2, 900)] {
-            coverage.add_bound(Bounded { delays, states: 1, steps: 64, reach: Some(millis * 1_000_001), idle: None });
+            coverage.add_bound(Bounded { delays, states: 1, steps: 64, reach: Some(millis * 1_000_001) });
         }
         assert_eq!(coverage.bounds().map(|bound| bound.delays).collect::<Vec<_>>(), [1, 2, 3]);
         assert_eq!(
             coverage.main_bounds().unwrap(),
             "any schedule with up to 1 delay in the first 12.34s of virtual time, or 3 in the first 200ms"
         );
-        coverage.add_bound(Bounded { delays: 2, states: 1, steps: 9, reach: None, idle: None });
+        coverage.add_bound(Bounded { delays: 2, states: 1, steps: 9, reach: None });
         assert_eq!(coverage.main_bounds().unwrap(), "any schedule with up to 2 delays");
     }
 }

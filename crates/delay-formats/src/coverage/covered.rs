@@ -3,7 +3,7 @@
 use super::Coverage;
 use crate::verdict;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, convert::Infallible};
+use std::collections::BTreeMap;
 
 /// The numbers of one search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,22 +31,6 @@ impl Covered {
     }
 }
 
-// Release 0.5 exposed these methods on `delay::Coverage`, so programs may call them.
-impl Coverage {
-    /// Converts the coverage into the form in which it is saved.
-    #[deprecated = "`Coverage` implements `Serialize`"]
-    pub fn to_wire(&self, stop: &verdict::Stop, settings: BTreeMap<String, String>) -> Covered {
-        Covered::new(self.clone(), stop, settings)
-    }
-
-    /// The reverse of `to_wire`. The reason for the stop is `None` if the search had a verdict.
-    #[deprecated = "`Coverage` implements `Deserialize`"]
-    pub fn from_wire(covered: Covered) -> Result<(Self, Option<verdict::Stop>), Infallible> {
-        let reason = covered.reason();
-        Ok((covered.coverage, reason))
-    }
-}
-
 /// The reasons for which a search stops without a verdict, with their saved words.
 const REASONS: &[(Stop, verdict::Stop)] = &[
     (Stop::Exhausted, verdict::Stop::Exhausted),
@@ -71,8 +55,6 @@ pub struct Bounded {
     pub steps: u64,
     /// If executions were cut after `steps`: the virtual time, in nanoseconds, before which none was.
     pub reach: Option<u64>,
-    /// Only in reports of version 5: for how many steps nothing new had happened in executions that were cut.
-    pub idle: Option<u32>,
 }
 
 /// The work that a pass needs: the default schedule, and one deviation of each kind at each place in the code.
@@ -216,7 +198,7 @@ mod tests {
             longest: 21,
             choices: 22,
             met_choice: true,
-            longer_bounds: vec![Bounded { delays: 1, states: 25, steps: 26, reach: Some(27), idle: None }],
+            longer_bounds: vec![Bounded { delays: 1, states: 25, steps: 26, reach: Some(27) }],
             baseline: Some(Baseline { schedules: 28, pending: 29, cut: 30, long_wait: None }),
             totals: Totals {
                 steps: 23,
@@ -261,13 +243,5 @@ mod tests {
             assert_eq!(covered.stop, super::Stop::CutOff);
             assert_eq!(covered.coverage.unsupported(), Some(reason));
         }
-    }
-
-    #[test]
-    #[expect(deprecated, reason = "programs that were written for release 0.5 call these methods")]
-    fn the_methods_of_release_0_5_still_make_a_round_trip() {
-        let coverage = Coverage { states: 7, ..Coverage::new(&Settings::default()) };
-        let wire = coverage.to_wire(&Stop::States, [].into());
-        assert_eq!(Coverage::from_wire(wire), Ok((coverage, Some(Stop::States))));
     }
 }

@@ -1,7 +1,7 @@
 //! What a statement says about a search that found a violation.
 
 use super::{Corner, Coverage, count};
-use crate::settings::{Algorithm, Cache, Mode, Reduction};
+use crate::settings::{Algorithm, Cache, Family, Reduction};
 
 impl Coverage {
     /// What a failure may be due to, beside the program.
@@ -20,9 +20,9 @@ impl Coverage {
 
     /// What it took to find a violation.
     pub(super) fn until_found(&self) -> String {
-        let visited = match (self.mode, self.cache) {
-            (Mode::Random, _) => return format!("found after {}", count(self.executions, "execution")),
-            (Mode::Ss, _) => {
+        let visited = match (self.algorithm.family(), self.cache) {
+            (Family::Random, _) => return format!("found after {}", count(self.executions, "execution")),
+            (Family::Stratified, _) => {
                 return format!(
                     "found in a sample with {} from the default order",
                     count(u64::from(self.bound), "departure")

@@ -21,7 +21,7 @@ mod totals;
 pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
     limits::UNIFORM_DRAWS_MAX,
-    settings::{Algorithm, Cache, Fingerprints, Mode, Reduction, Settings},
+    settings::{Algorithm, Cache, Family, Fingerprints, Reduction, Settings},
     verdict::Stop,
 };
 pub use bounded::{Baseline, Bounded, FaultReach, LongWait};
@@ -56,8 +56,6 @@ pub struct Stratum {
 pub struct Coverage {
     /// Which search.
     pub algorithm: Algorithm,
-    /// The mode that the algorithm is, or is a variant of.
-    pub mode: Mode,
     /// What counted as visited.
     pub cache: Cache,
     /// How much of a fingerprint was kept of it.
@@ -80,9 +78,6 @@ pub struct Coverage {
     pub asleep: u64,
     /// Executions cut at `max_steps`.
     pub truncated: u64,
-    /// Always `None`: [`Coverage::bounds`] says where executions were cut.
-    #[serde(skip)]
-    pub cut_after: Option<u32>,
     /// The virtual time, in nanoseconds, before which every state was visited, and how many those are.
     #[serde(skip)]
     pub proved: Option<(u64, u64)>,
@@ -93,9 +88,6 @@ pub struct Coverage {
     pub longer_bounds: Vec<Bounded>,
     /// The baseline, if the mode has one.
     pub baseline: Option<Baseline>,
-    /// Always `None`: a pass needs the [`Coverage::baseline`], not a number of delays.
-    #[serde(skip)]
-    pub passing_delays: Option<u32>,
     /// Where the memory has gone, if its limit was reached.
     pub out_of_memory: Option<OutOfMemory>,
     /// Executions that were sampled beside the search, if it did not end or one of them failed.
@@ -140,8 +132,7 @@ impl Coverage {
     /// Nothing covered yet.
     pub fn new(settings: &Settings) -> Self {
         Self {
-            algorithm: settings.algorithm(),
-            mode: settings.mode,
+            algorithm: settings.mode,
             cache: settings.cache,
             fingerprints: settings.fingerprints,
             cache_max: settings.limits.cache_max(),
@@ -153,12 +144,10 @@ impl Coverage {
             executions: 0,
             asleep: 0,
             truncated: 0,
-            cut_after: None,
             proved: None,
             bounded: None,
             longer_bounds: Vec::new(),
             baseline: None,
-            passing_delays: None,
             out_of_memory: None,
             probed: 0,
             has_movers: false,
@@ -276,15 +265,15 @@ impl Coverage {
                 _ => self.until_found() + &self.condition_of_finding(),
             };
         }
-        let mut text = match self.mode {
-            Mode::Ses if self.algorithm == Algorithm::Pb => self.preemption_bounded(stop),
-            Mode::Ses if self.reduction == Reduction::Dpor => self.reduced(stop),
-            Mode::Ses if self.algorithm == Algorithm::Concolic => self.depth_first(stop),
-            Mode::Ses => self.exhaustive(stop),
-            Mode::Ss => self.sampled(),
-            Mode::Random => self.sampled_at_random(),
-            Mode::SesSs if self.strata.is_empty() => self.exhaustive(stop),
-            Mode::SesSs => format!("{}; then {}", self.exhaustive(stop), self.sampled()),
+        let mut text = match self.algorithm.family() {
+            Family::Exhaustive if self.algorithm == Algorithm::Pb => self.preemption_bounded(stop),
+            Family::Exhaustive if self.reduction == Reduction::Dpor => self.reduced(stop),
+            Family::Exhaustive if self.algorithm == Algorithm::Concolic => self.depth_first(stop),
+            Family::Exhaustive => self.exhaustive(stop),
+            Family::Stratified => self.sampled(),
+            Family::Random => self.sampled_at_random(),
+            Family::Hybrid if self.strata.is_empty() => self.exhaustive(stop),
+            Family::Hybrid => format!("{}; then {}", self.exhaustive(stop), self.sampled()),
         };
         self.caveats(stop, &mut text);
         text
@@ -416,7 +405,8 @@ impl Coverage {
 
     /// Whether the statement says that all states or executions were visited, at least within a bound on delays.
     fn claims_everything(&self, stop: &Stop) -> bool {
-        let is_exhaustive = matches!(self.mode, Mode::Ses | Mode::SesSs) && self.algorithm != Algorithm::Pb;
+        let is_exhaustive =
+            matches!(self.algorithm.family(), Family::Exhaustive | Family::Hybrid) && self.algorithm != Algorithm::Pb;
         let has_exact_bound = *stop == Stop::Delays
             && self.cache != Cache::State
             && self.reduction == Reduction::None

@@ -7,7 +7,7 @@
 
 use super::{Corner, Coverage, Stratum, count};
 use crate::{
-    settings::{Cache, Mode, Shard},
+    settings::{Cache, Family, Shard},
     verdict::Stop,
 };
 use serde::{Deserialize, Serialize};
@@ -48,12 +48,14 @@ impl Coverage {
 
     /// Of a search that goes on from a part of the frontier: what was not in it is not visited.
     pub(super) fn is_partial(&self) -> bool {
-        self.is_shard() && (self.shared.is_some() || self.mode != Mode::Ses)
+        self.is_shard() && (self.shared.is_some() || self.algorithm.family() != Family::Exhaustive)
     }
 
     /// Whether other strategies ran beside the exhaustive search. Such a search does not divide its frontier.
     fn has_strategies(&self) -> bool {
-        self.mode == Mode::Ses && self.shared.is_none() && (self.baseline.is_some() || self.probed > 0)
+        self.algorithm.family() == Family::Exhaustive
+            && self.shared.is_none()
+            && (self.baseline.is_some() || self.probed > 0)
     }
 
     /// Whether other shards run executions that this one does not, and so may meet what this one has missed.
@@ -69,7 +71,9 @@ impl Coverage {
         if shards.iter().any(|(coverage, _)| coverage.has_strategies()) {
             return Self::of_strategies(shards);
         }
-        let is_divided = |(coverage, _): &(Self, Stop)| coverage.shared.is_some() || coverage.mode != Mode::Ses;
+        let is_divided = |(coverage, _): &(Self, Stop)| {
+            coverage.shared.is_some() || coverage.algorithm.family() != Family::Exhaustive
+        };
         let (mut all, stop) = if let Some(whole) = shards.iter().find(|shard| !is_divided(shard) && shard.1.is_end()) {
             whole.clone()
         } else if shards.iter().any(is_divided) {
@@ -168,7 +172,7 @@ impl Coverage {
 
     /// What has to be known of a shard's numbers.
     pub(super) fn of_shards(&self, stop: &Stop) -> Option<String> {
-        let is_exhaustive = self.mode == Mode::Ses;
+        let is_exhaustive = self.algorithm.family() == Family::Exhaustive;
         Some(match (self.part, self.shared) {
             (Part::Of(shard), _) if shard.is_whole() => return None,
             (Part::Of(shard), _) if self.has_strategies() => format!(
@@ -223,14 +227,14 @@ mod tests {
     use super::*;
     use crate::{
         coverage::{Baseline, Doubt, FaultReach, LiveOnlyReason},
-        settings::Settings,
+        settings::{Algorithm, Settings},
     };
 
     fn shard(number: u32, of: u32) -> Shard {
         Shard::new(number, of).expect("there is such a shard")
     }
 
-    fn coverage(mode: Mode, part: Shard) -> Coverage {
+    fn coverage(mode: Algorithm, part: Shard) -> Coverage {
         Coverage::new(&Settings { mode, shard: part, ..Settings::default() })
     }
 
@@ -245,7 +249,7 @@ mod tests {
             completed_bound: Some(1 + number),
             shared: Some(shared),
             met_choice: true,
-            ..coverage(Mode::Ses, shard(number, 3))
+            ..coverage(Algorithm::Ses, shard(number, 3))
         }
     }
 
@@ -304,8 +308,11 @@ mod tests {
 
     #[test]
     fn a_search_that_ended_before_it_was_divided_is_done_by_each() {
-        let alone =
-            |number, states| Coverage { states, completed_bound: Some(2), ..coverage(Mode::Ses, shard(number, 2)) };
+        let alone = |number, states| Coverage {
+            states,
+            completed_bound: Some(2),
+            ..coverage(Algorithm::Ses, shard(number, 2))
+        };
         let text = alone(1, 9).sentences(&Stop::Exhausted);
         assert!(text.starts_with("every reachable state visited: 9 states"), "{text}");
         assert!(text.contains("too small to be divided: each of the 2 shards ran the whole search"), "{text}");
@@ -321,7 +328,7 @@ mod tests {
             strata: vec![Stratum { delays: 1, samples: exact + 1, exact }],
             choices: 3 + number,
             met_choice: true,
-            ..coverage(Mode::Ss, shard(number, 2))
+            ..coverage(Algorithm::Ss, shard(number, 2))
         };
         let shards = [(sampled(1, 40), Stop::Samples), (sampled(2, 30), Stop::Samples)];
         let (all, stop) = Coverage::together(&shards).expect("there are shards");
@@ -340,7 +347,8 @@ mod tests {
     fn endless() -> [(Coverage, Stop); 2] {
         [1, 2].map(|number| {
             let baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
-            let mut one = Coverage { baseline, probed: 40, met_choice: true, ..coverage(Mode::Ses, shard(number, 2)) };
+            let mut one =
+                Coverage { baseline, probed: 40, met_choice: true, ..coverage(Algorithm::Ses, shard(number, 2)) };
             let before = Some(u64::from(number) * 3_000_000_000);
             one.totals.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
             (one, Stop::Time)
@@ -381,7 +389,7 @@ mod tests {
 
     #[test]
     fn the_only_shard_says_what_a_search_says_that_is_not_divided() {
-        let only = (Coverage { states: 9, ..coverage(Mode::Ses, Shard::WHOLE) }, Stop::Exhausted);
+        let only = (Coverage { states: 9, ..coverage(Algorithm::Ses, Shard::WHOLE) }, Stop::Exhausted);
         let (all, stop) = Coverage::together(std::slice::from_ref(&only)).expect("there is one");
         assert_eq!(all.sentences(&stop), only.0.sentences(&only.1));
     }

@@ -3,7 +3,7 @@
 use super::{Corner, Coverage, Doubt, Limit, LimitKind, OutOfMemory, Part, Summary, bytes, count};
 use crate::{
     numbers::about_bytes,
-    settings::{Algorithm, Cache, Mode, Reduction},
+    settings::{Algorithm, Cache, Family, Reduction},
     verdict::Stop,
 };
 
@@ -81,8 +81,8 @@ impl Coverage {
 
     /// The text names no number of delays: the schedule has its own number, once it is minimised.
     fn how_found(&self) -> String {
-        match self.mode {
-            Mode::Ses | Mode::SesSs if self.probed == 0 && self.strata.is_empty() => match self.states {
+        match self.algorithm.family() {
+            Family::Exhaustive | Family::Hybrid if self.probed == 0 && self.strata.is_empty() => match self.states {
                 0 => "found in the first schedule".to_owned(),
                 _ => format!("found after {}", self.size()),
             },
@@ -92,7 +92,7 @@ impl Coverage {
 
     fn claim(&self, stop: &Stop, except: &str) -> String {
         let (size, by) = (self.size(), self.by_whom());
-        let is_ses = self.mode != Mode::Random && self.strata.is_empty();
+        let is_ses = self.algorithm.family() != Family::Random && self.strata.is_empty();
         if is_ses && self.is_complete(stop) {
             let what = match (self.counts_states(), self.reduction == Reduction::Dpor || self.has_movers) {
                 (true, _) => "reachable state visited",
@@ -157,11 +157,11 @@ impl Coverage {
             count(self.executions, "execution")
         };
         let samples = count(self.strata.iter().map(|stratum| stratum.samples).sum(), "sampled execution");
-        match self.mode {
-            Mode::Random => count(self.executions + self.truncated, "sampled execution"),
-            Mode::Ss => samples,
-            Mode::SesSs if !self.strata.is_empty() => format!("{visited} and {samples}"),
-            Mode::Ses | Mode::SesSs => visited,
+        match self.algorithm.family() {
+            Family::Random => count(self.executions + self.truncated, "sampled execution"),
+            Family::Stratified => samples,
+            Family::Hybrid if !self.strata.is_empty() => format!("{visited} and {samples}"),
+            Family::Exhaustive | Family::Hybrid => visited,
         }
     }
 
@@ -239,7 +239,7 @@ impl Coverage {
                     "{task} was still running at the limit: set `end = \"body\"` if the test is over when its body returns"
                 ));
             }
-            _ if matches!(self.mode, Mode::Ss | Mode::Random) => {
+            _ if matches!(self.algorithm.family(), Family::Stratified | Family::Random) => {
                 "set `samples` to the number of samples that is enough"
             }
             _ if self.baseline.is_none() && self.max_delays.is_none() => {

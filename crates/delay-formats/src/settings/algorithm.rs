@@ -3,45 +3,9 @@
 use super::{ConfigError, either};
 use std::str::FromStr;
 
-/// How the executions are visited. [`Algorithm`] has more choices.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
-#[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
-pub enum Mode {
-    /// Stratified exhaustive search, Figure 5.
-    #[default]
-    Ses,
-    /// Stratified sampling, Figure 7 corrected.
-    ///
-    /// With n samples, it misses a bug that needs d delays with probability at most (1 - 1/U^d)^n. U is the largest
-    /// number of choice points that an execution had, and a point that also offers a timer or a fault counts twice.
-    /// Above 32 points, half of the random draws favour early points and rare kinds of choice, so the formula uses 2U
-    /// instead of U.
-    Ss,
-    /// Exhaustive until its budget, then sampling from the frontier.
-    #[cfg_attr(feature = "results", serde(rename = "ses+ss"))]
-    SesSs,
-    /// A uniform choice at each step, as a baseline.
-    Random,
-}
-
-impl Mode {
-    /// All modes.
-    pub const ALL: [Self; 4] = [Self::Ses, Self::Ss, Self::SesSs, Self::Random];
-
-    /// The mode's name in attributes, flags and traces.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Ses => "ses",
-            Self::Ss => "ss",
-            Self::SesSs => "ses+ss",
-            Self::Random => "random",
-        }
-    }
-}
-
 /// A search algorithm: any value of the setting `mode`.
 ///
-/// [`Mode`] has only the first four. It is exhaustive, so adding to it would break code that matches on it.
+/// `delay::Mode` and `delay::Algorithm` are two names for this type.
 ///
 /// ```
 /// use delay_formats::settings::Algorithm;
@@ -52,13 +16,19 @@ impl Mode {
 /// If a program does not end, the samplers that exist for comparison, such as `random` and `pct`, cut half of their
 /// executions after 512 steps, a quarter after 1,024, and so on. With `samples`, `temperature`, shards or a saved
 /// search, they run each execution to `max_steps`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 #[non_exhaustive]
 #[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
 pub enum Algorithm {
     /// Stratified exhaustive search.
+    #[default]
     Ses,
     /// Stratified sampling.
+    ///
+    /// With n samples, it misses a bug that needs d delays with probability at most (1 - 1/U^d)^n. U is the largest
+    /// number of choice points that an execution had, and a point that also offers a timer or a fault counts twice.
+    /// Above 32 points, half of the random draws favour early points and rare kinds of choice, so the formula uses 2U
+    /// instead of U.
     Ss,
     /// Exhaustive search, then sampling from its frontier.
     #[cfg_attr(feature = "results", serde(rename = "ses+ss"))]
@@ -90,6 +60,21 @@ pub enum Algorithm {
     Concolic,
 }
 
+/// A group of algorithms that share a search loop, and whose results are counted in the same way.
+///
+/// Users do not see this type, so the other crates can match on it exhaustively.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Family {
+    /// The exhaustive searches, which count states. SES is Figure 5 of the paper.
+    Exhaustive,
+    /// Stratified sampling, which counts samples for each number of delays. It is Figure 7 of the paper, corrected.
+    Stratified,
+    /// An exhaustive search until its budget ends, and then stratified sampling from its frontier.
+    Hybrid,
+    /// The samplers that know no delays, and count only executions.
+    Random,
+}
+
 impl Algorithm {
     /// All algorithms.
     pub const ALL: &[Self] = &[
@@ -113,7 +98,10 @@ impl Algorithm {
     /// Returns its name in attributes and flags.
     pub const fn name(self) -> &'static str {
         match self {
-            Self::Ses | Self::Ss | Self::SesSs | Self::Random => self.mode().name(),
+            Self::Ses => "ses",
+            Self::Ss => "ss",
+            Self::SesSs => "ses+ss",
+            Self::Random => "random",
             Self::Irs => "irs",
             Self::Pct => "pct",
             Self::Pct5000 => "pct-5000",
@@ -132,21 +120,14 @@ impl Algorithm {
         Self::ALL.iter().copied().find(|algorithm| algorithm.name() == name)
     }
 
-    pub const fn of(mode: Mode) -> Self {
-        match mode {
-            Mode::Ses => Self::Ses,
-            Mode::Ss => Self::Ss,
-            Mode::SesSs => Self::SesSs,
-            Mode::Random => Self::Random,
-        }
-    }
-
-    /// The mode that it is, or is a variant of.
-    pub const fn mode(self) -> Mode {
+    /// The family that the algorithm belongs to.
+    #[doc(hidden)]
+    #[inline]
+    pub const fn family(self) -> Family {
         match self {
-            Self::Ses | Self::Pb | Self::Portfolio | Self::Concolic => Mode::Ses,
-            Self::Ss => Mode::Ss,
-            Self::SesSs => Mode::SesSs,
+            Self::Ses | Self::Pb | Self::Portfolio | Self::Concolic => Family::Exhaustive,
+            Self::Ss => Family::Stratified,
+            Self::SesSs => Family::Hybrid,
             Self::Random
             | Self::Irs
             | Self::Pct
@@ -155,19 +136,8 @@ impl Algorithm {
             | Self::Pctcp
             | Self::Urw
             | Self::Surw
-            | Self::Sparse => Mode::Random,
+            | Self::Sparse => Family::Random,
         }
-    }
-
-    /// Itself, unless it is one of the four modes.
-    pub fn variant(self) -> Option<Self> {
-        (self != Self::of(self.mode())).then_some(self)
-    }
-}
-
-impl From<Mode> for Algorithm {
-    fn from(mode: Mode) -> Self {
-        Self::of(mode)
     }
 }
 

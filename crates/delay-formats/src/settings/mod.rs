@@ -10,7 +10,7 @@ pub(crate) mod shard;
 pub mod splits;
 mod words;
 
-pub use algorithm::{Algorithm, Mode};
+pub use algorithm::{Algorithm, Family};
 pub use error::{ConfigError, either};
 pub use execution::{Clocks, End, Fates, Granularity, Inputs, Panics, Premises, Waiting};
 pub use search::{Cache, Delta, Execution, Fingerprints, Limits, Plan, Reduction, Settings};

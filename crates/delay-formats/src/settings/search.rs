@@ -1,6 +1,6 @@
 //! The words for how executions are searched.
 
-use super::{Algorithm, Mode, Shard};
+use super::{Algorithm, Shard};
 use crate::{limits::KEPT_PER_CACHE, memory};
 use std::time::Duration;
 
@@ -241,9 +241,7 @@ impl Limits {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
     /// Which search.
-    pub mode: Mode,
-    /// The algorithm that takes the place of the mode's own.
-    pub variant: Option<Algorithm>,
+    pub mode: Algorithm,
     /// The maximum number of delays in an execution; `None` for no bound.
     pub max_delays: Option<u32>,
     /// By how much the delay bound rises from one stratum to the next.
@@ -275,12 +273,6 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// The algorithm to run.
-    #[inline]
-    pub fn algorithm(&self) -> Algorithm {
-        self.variant.unwrap_or(self.mode.into())
-    }
-
     /// The same, with or without movers.
     #[inline]
     #[must_use]
@@ -293,8 +285,7 @@ impl Default for Settings {
     #[inline]
     fn default() -> Self {
         Self {
-            mode: Mode::Ses,
-            variant: None,
+            mode: Algorithm::Ses,
             max_delays: None,
             delta: Delta::default(),
             cache: Cache::State,

@@ -44,7 +44,7 @@ use delay_core::{
 };
 use delay_formats::{
     coverage::Coverage,
-    settings::{Cache, Execution, Mode, Settings, splits::Key},
+    settings::{Cache, Execution, Family, Settings, splits::Key},
     verdict::{
         Conclusion::{self, Finished},
         Stop,
@@ -64,7 +64,7 @@ pub(super) fn no_exchange(options: &Options, settings: &Settings, keep: Option<&
     }
     if settings.cache != Cache::State {
         Some("the cache does not compare states alone (cache)")
-    } else if settings.mode != Mode::Ses {
+    } else if settings.mode.family() != Family::Exhaustive {
         Some("the search samples, too (mode)")
     } else if !settings.shard.is_whole() {
         Some("the search is divided into shards, which could come to different conclusions about these tasks")

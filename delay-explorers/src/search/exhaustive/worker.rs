@@ -37,7 +37,7 @@ use delay_formats::{
     coverage::Coverage,
     hash::Fingerprint,
     limits::LONG_STEPS,
-    settings::{Mode, Settings},
+    settings::{Family, Settings},
 };
 use std::{ops::Range, sync::Arc};
 
@@ -459,7 +459,7 @@ impl<'s, 'b> Worker<'s, 'b> {
     #[cold]
     fn kept_bytes(&self, round: &Round) -> u64 {
         // Samples start from a copy of each entry with its whole path, and saving makes a copy too.
-        let path = if self.settings.mode == Mode::SesSs { 64 + 8 * self.bound as usize } else { 0 };
+        let path = if self.settings.mode.family() == Family::Hybrid { 64 + 8 * self.bound as usize } else { 0 };
         let copies = if self.keep.is_none_or(Keep::is_nowhere) { 1 } else { 3 };
         let frontier = |entries: usize, paths: usize| copies * (entries * (size_of::<Entry>() + path) + paths);
         let shared: usize = round.frontiers.iter().map(|it| frontier(it.entries.len(), it.paths.bytes())).sum();

@@ -46,7 +46,7 @@ pub(crate) fn search(context: &Context<'_, '_>, keep: &Keep<'_>) -> Outcome {
     let Context { program, explorer, settings, ref budget } = *context;
     let mut worker = Worker::new(program, settings, budget);
     worker.length = length(settings, 0);
-    let sampler = match Sampler::new(settings.algorithm(), explorer, settings.seed, &mut worker) {
+    let sampler = match Sampler::new(settings.mode, explorer, settings.seed, &mut worker) {
         Ok(sampler) => sampler,
         Err(trial) => {
             worker.coverage.absorb(&worker.live.totals());

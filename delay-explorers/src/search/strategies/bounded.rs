@@ -132,7 +132,7 @@ impl<'s, 'b: 's> Bounded<'s, 'b> {
             let counted = &windows.last()?.coverage;
             let states = counted.states_per_bound.get(delays as usize).copied().unwrap_or(counted.states);
             let steps = if reach.is_some() { length.into() } else { counted.longest };
-            coverage.add_bound(coverage::Bounded { delays, states, steps, reach, idle: None });
+            coverage.add_bound(coverage::Bounded { delays, states, steps, reach });
             let proved = reach.filter(|time| covered == u32::MAX && delays == most && *time > 0);
             coverage.proved = coverage.proved.max(proved.map(|time| (time, counted.states)));
         }

@@ -16,8 +16,7 @@ use delay_core::{explorer::Explorer, live::Body};
 use delay_explorers::any::AnyExplorer;
 use delay_formats::{
     settings::{
-        Algorithm, Cache, Delta, End, Execution, Fingerprints, Granularity, Inputs, Mode, Panics, Reduction, Shard,
-        Waiting,
+        Algorithm, Cache, Delta, End, Execution, Fingerprints, Granularity, Inputs, Panics, Reduction, Shard, Waiting,
         fault::{Faults, Kind, Time},
     },
     trace::{TestName, Trace},
@@ -61,16 +60,16 @@ impl Checker {
     ///
     /// Unless this is set, a large exhaustive search also takes samples.
     #[must_use]
-    pub const fn mode(self, mode: Mode) -> Self {
-        self.algorithm(Algorithm::of(mode))
-    }
-
-    /// Like [`Checker::mode`], for any value that `mode` takes in the attribute.
-    #[must_use]
-    pub const fn algorithm(mut self, algorithm: Algorithm) -> Self {
-        self.config.mode = algorithm;
+    pub const fn mode(mut self, mode: Algorithm) -> Self {
+        self.config.mode = mode;
         self.config.plan.samples = false;
         self
+    }
+
+    /// Another name for [`Checker::mode`].
+    #[must_use]
+    pub const fn algorithm(self, algorithm: Algorithm) -> Self {
+        self.mode(algorithm)
     }
 
     /// Whether the baseline and random executions run beside the search. They do by default; the latter find races on memory that the search cannot see.

@@ -334,8 +334,7 @@ impl Resolved {
         Settings {
             divides: true,
             plan: self.config.plan,
-            mode: mode.mode(),
-            variant: mode.variant(),
+            mode,
             max_delays,
             delta,
             cache: if mode == Algorithm::Concolic { Cache::Off } else { cache },

@@ -41,7 +41,8 @@ impl Resolved {
         }
         let beside = format!("in mode \"{}\"", mode.name());
         let refuse = |what, why| Err(ConfigError::meaningless(what, &beside, why));
-        if mode.variant().is_some() && self.config.max_delays.is_some() {
+        let takes_max_delays = matches!(mode, Algorithm::Ses | Algorithm::Ss | Algorithm::SesSs | Algorithm::Random);
+        if !takes_max_delays && self.config.max_delays.is_some() {
             return refuse("max_delays", "only \"ses\", \"ss\" and \"ses+ss\" keep to a delay bound");
         }
         match mode {

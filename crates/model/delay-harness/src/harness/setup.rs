@@ -121,7 +121,7 @@ pub(super) fn with_session<T: Send>(
         #[cfg(feature = "test-hooks")]
         let (budget, baseline_time) = resolved.config.patient(&budget, baseline_time);
         let body = Counted::new(setup.body);
-        let is_portfolio = settings.variant == Some(Algorithm::Portfolio);
+        let is_portfolio = settings.mode == Algorithm::Portfolio;
         let others = PORTFOLIO.into_iter().filter(|other| is_portfolio && *other != explorer);
         let mut session = Session {
             program: Program { body: &body, options },

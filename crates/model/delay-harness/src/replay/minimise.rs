@@ -23,7 +23,7 @@ use delay_explorers::{
     },
 };
 use delay_formats::{
-    settings::{Cache, Limits, Mode, Settings},
+    settings::{Algorithm, Cache, Limits, Settings},
     shrink::remove_unneeded,
     verdict::{Conclusion, Deviation, Finding, Goal, Stop, Violation},
 };
@@ -124,7 +124,8 @@ fn first_dead_end(
 /// The execution with the fewest delays, if an exhaustive search below the finding's number meets one in time.
 fn fewer_delays(program: &Program<'_>, explorer: &AnyExplorer, finding: Finding, budget: &Budget<'_>) -> Finding {
     let Some(below) = finding.delays().checked_sub(1) else { return finding };
-    let settings = Settings { mode: Mode::Ses, cache: Cache::State, max_delays: Some(below), ..Settings::default() };
+    let settings =
+        Settings { mode: Algorithm::Ses, cache: Cache::State, max_delays: Some(below), ..Settings::default() };
     let limits = Limits { states: Some(STATES_MAX), ..budget.limits() };
     match search(*program, explorer, &settings, &budget.with_limits(limits), &Keep::nowhere()).stop {
         Conclusion::Finished(Stop::Found(found)) if found.violation.is_like(&finding.violation) => found,

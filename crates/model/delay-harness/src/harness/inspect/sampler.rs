@@ -13,7 +13,7 @@ use delay_explorers::{
     },
 };
 use delay_formats::{
-    settings::{Mode, Settings},
+    settings::{Family, Settings},
     site::Site,
     verdict::Deviation,
 };
@@ -48,7 +48,7 @@ impl<'s, 'b> Sampler<'s, 'b> {
         (program.options.premises_are_given, program.options.temperature) = (true, None);
         let mut live = program.live();
         live.narrate();
-        let max_delays = settings.max_delays.filter(|_| settings.mode != Mode::Random);
+        let max_delays = settings.max_delays.filter(|_| settings.mode.family() != Family::Random);
         let random = SplitMix64::new(settings.seed);
         Self {
             live,

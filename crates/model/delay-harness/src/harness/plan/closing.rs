@@ -10,7 +10,7 @@ use delay_explorers::search::{self, Outcome, saved::Keep, strategies::Part, surv
 use delay_formats::{
     coverage::Corner,
     settings::{
-        Mode, Reduction, Settings,
+        Family, Reduction, Settings,
         splits::{Class, Splits},
     },
     verdict::{Conclusion, Stop},
@@ -70,10 +70,10 @@ impl Run<'_, '_, '_> {
 
     fn is_checked(&self, searched: &Outcome) -> bool {
         let settings = &self.session.settings;
-        let has_finished = match settings.mode {
-            Mode::Ses | Mode::SesSs => is_exhausted(searched) && settings.reduction == Reduction::None,
-            Mode::Random => searched.stop == Stop::Samples,
-            Mode::Ss => false,
+        let has_finished = match settings.mode.family() {
+            Family::Exhaustive | Family::Hybrid => is_exhausted(searched) && settings.reduction == Reduction::None,
+            Family::Random => searched.stop == Stop::Samples,
+            Family::Stratified => false,
         };
         has_finished
             && self.session.has_probes(self.cache)

@@ -151,7 +151,7 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
         {
             return alone(finding.into());
         }
-        if settings.variant == Some(Algorithm::Concolic) && settings.reduction == Reduction::None {
+        if settings.mode == Algorithm::Concolic && settings.reduction == Reduction::None {
             return concolic::search(&session.context(explorer, &session.budget));
         }
         let save = |saved: &Saved| session.save(saved);

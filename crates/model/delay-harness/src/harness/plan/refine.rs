@@ -25,7 +25,7 @@ use delay_formats::{
     coverage::{Corner, Coverage},
     limits,
     settings::{
-        Cache, Mode, Premises, Reduction,
+        Cache, Family, Premises, Reduction,
         splits::{Class, Splits},
     },
     verdict::{Conclusion, Finding, Stop, Unsupported},
@@ -119,15 +119,15 @@ impl Run<'_, '_, '_> {
     /// For how many steps a search goes on although it lacks splits.
     fn patience(&self) -> u64 {
         let (settings, passes) = (&self.session.settings, self.session.expect == Expect::Pass);
-        match settings.mode {
+        match settings.mode.family() {
             // What is lacking is neither saved nor told to other shards.
             _ if self.session.checkpoint.is_some() || !settings.shard.is_whole() && !self.takes_turns() => 0,
             // Samples are as good with splits, unless a seed was chosen that finds a known bug.
-            Mode::Ss | Mode::Random if passes => 0,
+            Family::Stratified | Family::Random if passes => 0,
             // A reduced search executes every class, so a search without splits would cost as much again.
-            Mode::Ses if settings.reduction != Reduction::None && passes => 0,
+            Family::Exhaustive if settings.reduction != Reduction::None && passes => 0,
             // Without a bound on delays no bug gets out of reach.
-            Mode::Ses if settings.max_delays.is_none() => limits::UNSPLIT_STEPS / 16,
+            Family::Exhaustive if settings.max_delays.is_none() => limits::UNSPLIT_STEPS / 16,
             _ => limits::UNSPLIT_STEPS,
         }
     }
@@ -191,7 +191,7 @@ impl Run<'_, '_, '_> {
             return Some(Change::Split(lacks));
         }
         // Equal states had different futures. With checkpoints it is likelier that one of them leaves something out.
-        let merges = matches!(settings.mode, Mode::Ses | Mode::SesSs)
+        let merges = matches!(settings.mode.family(), Family::Exhaustive | Family::Hybrid)
             && settings.cache != Cache::Off
             && settings.reduction == Reduction::None;
         let may_unmerge = merges && session.checkpoint.is_none() && !totals.has_checkpoints;

@@ -18,7 +18,7 @@ use delay_explorers::{
 };
 use delay_formats::{
     limits,
-    settings::{Algorithm, Cache, End, Execution, Granularity, Mode, Reduction, splits::Splits},
+    settings::{Algorithm, Cache, End, Execution, Family, Granularity, Reduction, splits::Splits},
     verdict::Goal,
 };
 
@@ -92,13 +92,14 @@ impl Session<'_, '_> {
         let settings = &self.settings;
         let wants_whole = settings.samples.is_some() || self.program.options.temperature.is_some();
         let is_alone = settings.shard.is_whole() && self.checkpoint.is_none();
-        settings.mode == Mode::Random && first.is_endless && !wants_whole && is_alone
+        settings.mode.family() == Family::Random && first.is_endless && !wants_whole && is_alone
     }
 
     /// Whether executions may run beside the search. A test that asks for each execution once, live, gets no others.
     pub(super) fn has_probes(&self, cache: Cache) -> bool {
         let settings = &self.settings;
-        settings.plan.probes && (settings.mode, cache, settings.execution) != (Mode::Ses, Cache::Off, Execution::Live)
+        settings.plan.probes
+            && (settings.mode.family(), cache, settings.execution) != (Family::Exhaustive, Cache::Off, Execution::Live)
     }
 
     /// What decides which strategies run.
@@ -107,7 +108,7 @@ impl Session<'_, '_> {
         let is_default =
             settings.plan.samples && settings.max_delays.is_none() && settings.execution == Execution::Learned;
         Facts {
-            samplers: match settings.algorithm() {
+            samplers: match settings.mode {
                 Algorithm::Portfolio => Samplers::Portfolio,
                 _ if is_default && has_probes => Samplers::Default,
                 _ => Samplers::None,
@@ -139,7 +140,7 @@ impl Session<'_, '_> {
     /// Whether the search can be a list of strategies: it is plain SES or the portfolio, and no file depends on it.
     pub(super) fn can_take_turns(&self) -> bool {
         let settings = &self.settings;
-        matches!(settings.algorithm(), Algorithm::Ses | Algorithm::Portfolio)
+        matches!(settings.mode, Algorithm::Ses | Algorithm::Portfolio)
             && settings.reduction == Reduction::None
             && self.checkpoint.is_none()
     }
