@@ -159,8 +159,6 @@ fn call(facade: &TokenStream, Call { method, argument, span }: &Call) -> TokenSt
             number.set_span(span);
             quote! { #number }
         }
-        Argument::Variant { of: "Time", name: "Real" } => return quote_spanned! {span=> .real_time() },
-        Argument::Variant { of: "BeyondBound", name: "Auto" } => return quote_spanned! {span=> .beyond_bound_auto() },
         Argument::Variant { of, name } => {
             let (of, name) = (Ident::new(of, span), Ident::new(name, span));
             quote_spanned! {span=> #facade::#of::#name }

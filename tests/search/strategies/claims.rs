@@ -104,7 +104,8 @@ impl Cluster {
     fn fails(self, delays: u32, before: u64) -> bool {
         let (make, explorer) = (move || self.run(), registry::by_name(self.explorer, 0).expect("it is built in"));
         let body = Erased(&make);
-        let mut options = Options { time: self.is_ordered.then_some(Time::Ordered), ..Options::default() };
+        let mut options =
+            Options { time: if self.is_ordered { Time::Ordered } else { Time::Real }, ..Options::default() };
         loop {
             let mut live = Live::new(&body, options);
             let mut waiting = vec![Position::default()];

@@ -16,6 +16,7 @@ use delay_driver::{
 use delay_formats::{
     event,
     protocol::{self, Event, PinState, ReplayOutcome, Replayed, Verdict},
+    settings::fault::Time,
     trace::{self, Line, Trace, pin, text},
 };
 use delay_sim::wire::{Schedule, Taken};
@@ -51,7 +52,7 @@ impl Session {
             faults: Default::default(),
             premises: Default::default(),
             splits: Default::default(),
-            time: Default::default(),
+            time: Time::Any,
             skew: 0,
             clocks: Default::default(),
             verdict: if story.execution.passes() { trace::Verdict::Pass } else { trace::Verdict::Fail },

@@ -172,23 +172,32 @@ pub enum Mail {
     Kept,
 }
 
-/// Which timers may fire when, in place of real time.
+/// Which timers may fire when.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 pub enum Time {
-    /// Any, any time after it was set: P's timers.
-    #[default]
+    /// Any timer may fire at any time after it was set, as in P.
     Any,
-    /// The one whose deadline comes first, when nothing else can happen.
+    /// The timer with the earliest deadline fires, and only when nothing else can happen.
     Ordered,
+    /// Deadlines pass in order, and tasks may be slow, as on a machine.
+    #[default]
+    Real,
 }
 
 impl Time {
+    /// Whether this is [`Time::Real`].
+    #[inline]
+    pub const fn is_real(self) -> bool {
+        matches!(self, Self::Real)
+    }
+
     /// The name of this value in attributes and traces.
     #[inline]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Any => "any",
             Self::Ordered => "ordered",
+            Self::Real => "real",
         }
     }
 }

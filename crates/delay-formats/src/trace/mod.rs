@@ -55,7 +55,7 @@ pub struct Trace {
     pub premises: Premises,
     /// Where steps were split.
     pub splits: Applied,
-    /// Which timers could fire when.
+    /// Which timers could fire when. Real time is saved as [`Time::Any`], because the splits hold all that it adds.
     pub time: Time,
     /// How far the clocks of two nodes could differ, in nanoseconds.
     pub skew: u64,

@@ -204,7 +204,7 @@ fn write_environment(out: &mut impl Write, faults: Faults, time: Time, skew: u64
     if faults.is_any() {
         writeln!(out, "faults: {}", faults_text(faults))?;
     }
-    if time != Time::Any {
+    if time == Time::Ordered {
         writeln!(out, "time: {}", time.name())?;
     }
     if skew > 0 {
@@ -324,7 +324,7 @@ pub fn parse(text: &str) -> Result<Trace, TraceError> {
         faults,
         premises: Premises { fates: fates.unwrap_or_default(), reads_clock: reads_clock.unwrap_or_default() },
         splits,
-        time: time.unwrap_or_default(),
+        time: time.unwrap_or(Time::Any),
         skew,
         clocks,
         verdict,

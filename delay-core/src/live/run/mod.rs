@@ -397,7 +397,7 @@ impl<'b> Live<'b> {
             executions: 0,
             steps,
             merged_ops: context.world.ledger.assumptions.splits.is_refused(),
-            reads_clock: self.options.time.is_none() && context.known.measures_time.get(),
+            reads_clock: self.options.time.is_real() && context.known.measures_time.get(),
             corners: self.memory.as_ref().map_or(0, |memory| memory.corners(&self.options.splits))
                 | context.known.corners.get()
                 | if context.world.ledger.assumptions.splits.is_coarse { Corner::Coarse.bit() } else { 0 },

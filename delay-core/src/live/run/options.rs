@@ -49,8 +49,8 @@ pub struct Options {
     pub patience: u64,
     /// Right or wrong: a path is executed that was found under them.
     pub premises_are_given: bool,
-    /// Which timers may fire when; `None` for real time.
-    pub time: Option<Time>,
+    /// Which timers may fire when.
+    pub time: Time,
     /// How far the clocks of two nodes may differ, in nanoseconds.
     pub skew: u64,
     /// How fast clocks run, and how far.
@@ -89,7 +89,7 @@ impl Default for Options {
             premises_are_given: false,
             splits: Splits::NONE,
             patience: u64::MAX,
-            time: None,
+            time: Time::Real,
             skew: 0,
             clocks: Clocks::default(),
             temperature: None,

@@ -151,7 +151,7 @@ impl World {
     fn grant_tick(&mut self, alternative: u32) -> Option<Next> {
         let Self { state, ledger, .. } = self;
         let tick = state.tick(alternative)?;
-        if state.environment.plan.time.is_none()
+        if state.environment.plan.time.is_real()
             && !matches!(tick, Tick::Arrive(..))
             && (alternative > 0 || state.enabled() > 0)
         {

@@ -181,7 +181,7 @@ impl Time<'_> {
     }
 
     fn is_real(&self) -> bool {
-        self.environment.plan.time.is_none()
+        self.environment.plan.time.is_real()
     }
 
     /// What the clock of the actor's node shows.

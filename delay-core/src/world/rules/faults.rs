@@ -39,8 +39,7 @@ pub struct Plan {
     /// The budget of the test, in full.
     pub faults: Faults,
     pub premises: Premises,
-    /// None for real time.
-    pub time: Option<Time>,
+    pub time: Time,
     /// How far the clocks of two nodes may differ, in nanoseconds.
     pub skew: u64,
     pub clocks: Clocks,
@@ -63,7 +62,7 @@ impl Plan {
     /// Whether time may pass while something else can happen.
     #[inline]
     pub fn lets_time_pass(&self) -> bool {
-        self.time != Some(Time::Ordered)
+        self.time != Time::Ordered
     }
 
     #[inline]

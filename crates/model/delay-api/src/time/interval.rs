@@ -139,7 +139,7 @@ impl Ticking {
                     // tokio rounds a deadline up to its next millisecond, so a later branch can win.
                     let key = Class::Tick.at(Origin::of(site));
                     let may_lose = leaf.is_new() && context.polling.is_biased;
-                    if may_lose && context.world.state.environment.plan.time.is_none() {
+                    if may_lose && context.world.state.environment.plan.time.is_real() {
                         context.hint(Hint::Need(key));
                     }
                     if may_lose && context.hint(Hint::Splits(key)) { Turn::Yield } else { Turn::Ready }

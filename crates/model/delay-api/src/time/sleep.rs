@@ -246,7 +246,7 @@ impl Timer {
             let is_old = self.aside.is_some_and(|(_, poll)| poll != context.polling.began);
             if is_old
                 && context.polling.is_biased
-                && context.world.state.environment.plan.time.is_none()
+                && context.world.state.environment.plan.time.is_real()
                 && context.world.ledger.assumptions.splits.is_current_thread()
             {
                 // The branches after it are eager there, and would always win.

@@ -11,18 +11,18 @@ use delay_formats::{
 use std::str::FromStr;
 
 /// What a test does about failures with more delays than its `max_delays`.
-///
-/// If no level is set, such a failure fails the test if it has at most `max_delays` *deviations*: stalls, faults and other choices,
-/// each of which counts once. A failure with more deviations is reported as a risk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum BeyondBound {
     /// Samples may exceed the bound. A failure there is reported as a risk, however few deviations it has.
-    #[default]
     Warn,
     /// Samples may exceed the bound, and a failure there fails the test.
     Deny,
     /// No sample exceeds the bound.
     Off,
+    /// Samples may exceed the bound. A failure there fails the test if its minimised schedule has at most `max_delays` *deviations*:
+    /// stalls, faults and other choices, each of which counts once. A failure with more deviations is reported as a risk.
+    #[default]
+    Auto,
 }
 
 impl FromStr for BeyondBound {
@@ -30,6 +30,7 @@ impl FromStr for BeyondBound {
 
     fn from_str(text: &str) -> Result<Self, ConfigError> {
         match text {
+            "auto" => Ok(Self::Auto),
             "warn" => Ok(Self::Warn),
             "deny" => Ok(Self::Deny),
             "off" => Ok(Self::Off),
@@ -49,23 +50,22 @@ pub(super) struct Distance {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Bound {
     pub(super) max_delays: Option<u32>,
-    /// `None` stands for `"auto"`.
-    pub(super) level: Option<BeyondBound>,
+    pub(super) level: BeyondBound,
 }
 
 impl Bound {
     /// Whether samples may spend more delays than `max_delays`.
     pub(super) fn may_be_exceeded(self) -> bool {
-        self.max_delays.is_some() && self.level != Some(BeyondBound::Off)
+        self.max_delays.is_some() && self.level != BeyondBound::Off
     }
 
     /// Whether the verdict counts deviations instead of delays.
     fn counts_deviations(self) -> bool {
-        self.max_delays.is_some() && matches!(self.level, None | Some(BeyondBound::Deny))
+        self.max_delays.is_some() && matches!(self.level, BeyondBound::Auto | BeyondBound::Deny)
     }
 
     pub(super) fn is_denied(self) -> bool {
-        self.level == Some(BeyondBound::Deny)
+        self.level == BeyondBound::Deny
     }
 
     /// Whether the failure has more delays than `max_delays`, so that the user can accept it.
@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn only_auto_and_deny_count_deviations() {
         let includes = |delays, deviations| {
-            [None, Some(BeyondBound::Deny), Some(BeyondBound::Warn), Some(BeyondBound::Off)]
+            [BeyondBound::Auto, BeyondBound::Deny, BeyondBound::Warn, BeyondBound::Off]
                 .map(|level| Bound { max_delays: Some(3), level }.includes(Distance { delays, deviations }))
         };
         assert_eq!(includes(3, 3), [true; 4]);

@@ -91,21 +91,12 @@ impl Checker {
         self
     }
 
-    /// What a failure with more delays than [`max_delays`](Self::max_delays) leads to. The default is [`Self::beyond_bound_auto`].
+    /// What a failure with more delays than [`max_delays`](Self::max_delays) leads to. The default is [`BeyondBound::Auto`].
     ///
     /// With [`BeyondBound::Deny`], [`Report::failure`] holds such a failure unless the search finds one within the bound.
     #[must_use]
     pub const fn beyond_bound(mut self, level: BeyondBound) -> Self {
-        self.config.beyond_bound = Some(level);
-        self
-    }
-
-    /// Counts a failure as within [`max_delays`](Self::max_delays) if its minimised schedule has at most that many deviations.
-    ///
-    /// Each stall or fault is one deviation, however many delays it takes. A failure with more deviations only causes a warning.
-    #[must_use]
-    pub const fn beyond_bound_auto(mut self) -> Self {
-        self.config.beyond_bound = None;
+        self.config.beyond_bound = level;
         self
     }
 
@@ -323,15 +314,14 @@ impl Checker {
     /// Which timers may fire when.
     #[must_use]
     pub const fn time(mut self, time: Time) -> Self {
-        self.config.time = Some(time);
+        self.config.time = time;
         self
     }
 
-    /// Time as on a machine: deadlines pass in order, and tasks may be slow. The default.
+    /// Short for `time(Time::Real)`, which is the default.
     #[must_use]
-    pub const fn real_time(mut self) -> Self {
-        self.config.time = None;
-        self
+    pub const fn real_time(self) -> Self {
+        self.time(Time::Real)
     }
 
     /// How far the clocks of two nodes may differ.

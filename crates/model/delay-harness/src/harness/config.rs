@@ -77,8 +77,7 @@ pub(super) struct Config {
     /// The strategies and stages of the default search that run.
     pub(super) parts: Parts,
     pub(super) max_delays: Option<u32>,
-    /// `None` for "auto". `BeyondBound` is public and exhaustive, so a further variant would be a breaking change.
-    pub(super) beyond_bound: Option<BeyondBound>,
+    pub(super) beyond_bound: BeyondBound,
     pub(super) delta: Delta,
     pub(super) max_steps: u32,
     pub(super) granularity: Granularity,
@@ -104,8 +103,7 @@ pub(super) struct Config {
     pub(super) flavor: Flavor,
     pub(super) inputs: Inputs,
     pub(super) faults: Faults,
-    /// `None` for real time. `Time` is public and exhaustive, so a variant for it would be a breaking change.
-    pub(super) time: Option<Time>,
+    pub(super) time: Time,
     pub(super) skew: Duration,
     pub(super) drift: u32,
     pub(super) horizon: Option<Duration>,
@@ -128,7 +126,7 @@ impl Config {
         plan: Plan::DEFAULT,
         parts: Parts::ALL,
         max_delays: None,
-        beyond_bound: None,
+        beyond_bound: BeyondBound::Auto,
         delta: Delta::Rising,
         max_steps: limits::STEPS_DEFAULT,
         granularity: Granularity::Send,
@@ -154,7 +152,7 @@ impl Config {
         flavor: Flavor::MultiThread,
         inputs: Inputs::Delays,
         faults: Faults::NONE,
-        time: None,
+        time: Time::Real,
         skew: Duration::ZERO,
         drift: 0,
         horizon: None,
@@ -231,7 +229,7 @@ impl Resolved {
         resolved.apply(overrides)?;
         let level = overrides.inconclusive.as_deref();
         resolved.config.inconclusive = config.inconclusive.or(level.map(str::parse).transpose()?);
-        if config.beyond_bound == Some(BeyondBound::Off) {
+        if config.beyond_bound == BeyondBound::Off {
             resolved.config.beyond_bound = config.beyond_bound;
         }
         resolved.accepted_findings.clone_from(&overrides.accepted_findings);
@@ -254,7 +252,7 @@ impl Resolved {
             (config.reduction, config.plan.movers) = (*reduction, false);
         }
         if let Some(level) = overrides.beyond_bound.as_deref() {
-            config.beyond_bound = (level != "auto").then(|| level.parse()).transpose()?;
+            config.beyond_bound = level.parse()?;
         }
         config.max_delays = max_delays.or(config.max_delays);
         config.seed = seed.unwrap_or(config.seed);

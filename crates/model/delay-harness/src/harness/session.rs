@@ -22,7 +22,7 @@ use delay_explorers::{
     search::{Context, Program, Ran, budget::Budget, run, saved::Saved},
 };
 use delay_formats::{
-    settings::{Settings, splits::Splits},
+    settings::{Settings, fault::Time, splits::Splits},
     trace::{TestName, Trace, Verdict},
     verdict::{Divergence, Finding, Forever, Violation},
 };
@@ -128,7 +128,7 @@ pub(super) struct Session<'s, 'b> {
     pub(super) budget: Budget<'s>,
     /// Called with each form of a failure, before it is minimised and after.
     pub(super) on_failure: &'s (dyn Fn(&Failure) + Sync),
-    pub(super) beyond_bound: Option<BeyondBound>,
+    pub(super) beyond_bound: BeyondBound,
     /// Like `on_failure`, for a failure beyond `max_delays`. The search goes on afterwards.
     pub(super) on_risk: &'s (dyn Fn(&Failure) + Sync),
     /// Whether the user has pinned or accepted a failure.
@@ -286,7 +286,7 @@ impl<'b> Session<'_, 'b> {
             premises: options.premises,
             splits: live.world().ledger.assumptions.splits.applied(),
             // All that real time adds to `any` is among the splits.
-            time: options.time.unwrap_or_default(),
+            time: if options.time.is_real() { Time::Any } else { options.time },
             skew: options.skew,
             clocks: options.clocks,
             verdict: Verdict::Fail,

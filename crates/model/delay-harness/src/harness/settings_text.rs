@@ -9,7 +9,7 @@ use super::{
 use delay_formats::{
     settings::{
         Delta, Execution, Inputs,
-        fault::{Faults, Kind, Time},
+        fault::{Faults, Kind},
     },
     trace::{end_word, granularity_word, waiting_word},
 };
@@ -34,7 +34,7 @@ impl Resolved {
             ("explorer", word(&self.explorer)),
             ("mode", word(mode.name())),
             ("max_delays", max_delays.and_then(|most| number(most.into()))),
-            ("beyond_bound", word("off").filter(|_| beyond_bound == Some(BeyondBound::Off))),
+            ("beyond_bound", word("off").filter(|_| beyond_bound == BeyondBound::Off)),
             ("delta", if let Delta::By(delays) = delta { number(delays.into()) } else { word("rising") }),
             ("cache", word(cache.name())),
             ("fingerprints", number(fingerprints.bits().into())),
@@ -54,7 +54,7 @@ impl Resolved {
             ("panics", word("joined").filter(|_| panics == delay_formats::settings::Panics::Joined)),
             ("flavor", (flavor == Flavor::CurrentThread).then(|| "current_thread".to_owned())),
             ("inputs", (inputs == Inputs::Free).then(|| "free".to_owned())),
-            ("time", word(time.map_or("real", Time::name))),
+            ("time", word(time.name())),
             ("skew", Some(format!("{skew:?}"))),
             ("drift", (drift > 0).then(|| drift.to_string())),
             ("horizon", horizon.map(|horizon| format!("{horizon:?}"))),

@@ -109,7 +109,7 @@ pub(super) fn with_session<T: Send>(
         options.faults = trace.faults;
         options.max_choices = crate::replay::choices_max(trace);
         (options.premises, options.premises_are_given) = (trace.premises, true);
-        (options.time, options.skew, options.clocks) = (Some(trace.time), trace.skew, trace.clocks);
+        (options.time, options.skew, options.clocks) = (trace.time, trace.skew, trace.clocks);
     }
     quiet::install_hook();
     on_own_thread(|| {

@@ -156,7 +156,7 @@ fn options_around(trace: &Trace, replayed: &Options, own: &Options) -> Options {
     Options {
         splits: classes.fold(own.splits, Splits::everywhere),
         // A trace does not tell real time from `any`, which allows orders that tokio does not have.
-        time: replayed.time.filter(|time| *time == Time::Ordered || own.time == Some(*time)),
+        time: if replayed.time == Time::Any && own.time != Time::Any { Time::Real } else { replayed.time },
         premises_are_given: false,
         max_choices: own.max_choices,
         seeds_hashers: true,

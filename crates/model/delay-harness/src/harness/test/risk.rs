@@ -37,8 +37,7 @@ pub(super) struct Accepted<'a> {
 
 impl<'a> Accepted<'a> {
     pub(super) fn new(run: &'a Run<'_, '_>, resolved: &'a Resolved) -> Self {
-        let names =
-            resolved.accepted_findings.iter().filter(|_| resolved.config.beyond_bound != Some(BeyondBound::Off));
+        let names = resolved.accepted_findings.iter().filter(|_| resolved.config.beyond_bound != BeyondBound::Off);
         Self {
             directory: &run.manifest_dir,
             test: &run.name.path,
