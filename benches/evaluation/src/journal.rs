@@ -118,7 +118,7 @@ impl Run {
             Stop::Found(_) => End::Found,
             Stop::Exhausted if !report.is_complete() => return Err(report.sentences()),
             Stop::Exhausted | Stop::Delays => End::Exhausted,
-            Stop::Time | Stop::Samples => End::Time,
+            Stop::Time | Stop::Samples | Stop::Unsupported(_) => End::Time,
             Stop::Memory | Stop::States => End::Memory,
             other => return Err(format!("{other:?}")),
         };

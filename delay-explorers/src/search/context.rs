@@ -28,7 +28,7 @@ impl Outcome {
         let is_over = match &self.stop {
             Conclusion::Refuted(premises) => return (*premises == program.options.premises).then_some(lacks),
             Conclusion::Finished(Stop::Memory) => !budget.room().stays_full(),
-            stop => stop.is_end() || *stop == Stop::States,
+            stop @ Conclusion::Finished(_) => stop.is_end() || *stop == Stop::States,
         };
         let mut all = program.options.splits;
         all.extend(&lacks);

@@ -440,7 +440,7 @@ mod below_std {
         });
         let sentences = report.sentences();
         assert!(!report.is_failure() && sentences.contains("was cut off: spinner"), "{sentences}");
-        assert!(matches!(report.unsupported(), Some(delay::Unsupported::Stuck(_))), "{sentences}");
+        assert!(matches!(report.stop, delay::Stop::Unsupported(delay::Unsupported::Stuck(_))), "{sentences}");
     }
 }
 

@@ -1,7 +1,7 @@
 //! What a search has met and could not look into.
 
 use super::{Coverage, Limit, LimitKind};
-use crate::verdict::{Stop, Unsupported};
+use crate::verdict::Unsupported;
 
 /// What helps where a static outlives an execution.
 pub const FRESH_STATICS: &str =
@@ -176,10 +176,9 @@ impl Coverage {
         Some(reason(self.totals.still_running.clone().unwrap_or_default()))
     }
 
-    /// Records `reason`, and returns the [`Stop`] that stands for it. That enum is released and exhaustive, so it cannot get a
-    /// variant for unsupported programs.
+    /// Records why the search has stopped, so that the statement and a saved report can name it.
     #[doc(hidden)]
-    pub fn stop_as_unsupported(&mut self, reason: Unsupported) -> Stop {
+    pub fn record_unsupported(&mut self, reason: Unsupported) {
         let (corner, detail) = match reason {
             Unsupported::Stuck(task) => (Corner::Stuck, task),
             Unsupported::Unmodelled(what) => (Corner::Unmodelled, what),
@@ -187,7 +186,6 @@ impl Coverage {
         };
         self.totals.corners |= corner.bit();
         self.totals.still_running = Some(detail);
-        Stop::Time
     }
 
     /// The limits that the met corners put on a claim. Some matter only if the statement says that all of something was visited.

@@ -20,24 +20,31 @@ pub struct Covered {
 impl Covered {
     /// The `coverage` of a search with these `settings`, which has ended with `stop`.
     pub fn new(coverage: Coverage, stop: &verdict::Stop, settings: BTreeMap<String, String>) -> Self {
-        let is_cut_off = *stop == verdict::Stop::Time && coverage.is_cut_off();
-        let stop = REASONS.iter().find(|(_, reason)| reason == stop).map_or(Stop::Judged, |(word, _)| *word);
-        Self { settings, stop: if is_cut_off { Stop::CutOff } else { stop }, coverage }
+        let stop = match stop {
+            verdict::Stop::Unsupported(_) => Stop::CutOff,
+            _ => REASONS.iter().find(|(_, reason)| reason == stop).map_or(Stop::Judged, |(word, _)| *word),
+        };
+        Self { settings, stop, coverage }
     }
 
     /// Why the search stopped; `None` if it had a verdict.
     pub fn reason(&self) -> Option<verdict::Stop> {
-        REASONS.iter().find(|(word, _)| *word == self.stop).map(|(_, reason)| reason.clone())
+        match self.stop {
+            // The oldest saved reports have `time` in place of `cut-off`.
+            Stop::CutOff | Stop::Time if let Some(reason) = self.coverage.unsupported() => {
+                Some(verdict::Stop::Unsupported(reason))
+            }
+            _ => REASONS.iter().find(|(word, _)| *word == self.stop).map(|(_, reason)| reason.clone()),
+        }
     }
 }
 
-/// The reasons for which a search stops without a verdict, with their saved words.
+/// The reasons for which a search stops without a verdict, with their saved words. The details of `cut-off` are in the coverage.
 const REASONS: &[(Stop, verdict::Stop)] = &[
     (Stop::Exhausted, verdict::Stop::Exhausted),
     (Stop::Delays, verdict::Stop::Delays),
     (Stop::Samples, verdict::Stop::Samples),
     (Stop::Time, verdict::Stop::Time),
-    (Stop::CutOff, verdict::Stop::Time),
     (Stop::States, verdict::Stop::States),
     (Stop::Memory, verdict::Stop::Memory),
     (Stop::Interrupted, verdict::Stop::Interrupted),
@@ -238,10 +245,11 @@ mod tests {
         assert_eq!(timed_out.unsupported(), None);
         for reason in [Unsupported::Stuck, Unsupported::Unmodelled, Unsupported::Undecided] {
             let (reason, mut coverage) = (reason("the detail".to_owned()), timed_out.clone());
-            let stop = coverage.stop_as_unsupported(reason.clone());
+            coverage.record_unsupported(reason.clone());
+            let stop = Stop::Unsupported(reason);
             let covered = crossed(&coverage, &stop);
             assert_eq!(covered.stop, super::Stop::CutOff);
-            assert_eq!(covered.coverage.unsupported(), Some(reason));
+            assert_eq!(covered.reason(), Some(stop));
         }
     }
 }

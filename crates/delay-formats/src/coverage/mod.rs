@@ -426,7 +426,6 @@ impl Coverage {
             let _ = write!(text, "\n  {line}");
         };
         match stop {
-            Stop::Time if self.is_cut_off() => {}
             Stop::Time => add("stopped by its time budget: nothing found yet".to_owned()),
             Stop::States => add("stopped by its state budget: nothing found yet".to_owned()),
             Stop::Memory if self.out_of_memory.is_some() => add(format!("stopped by {}", self.memory_limit())),
@@ -442,7 +441,8 @@ impl Coverage {
             | Stop::Nondeterministic(_)
             | Stop::Unsound(_)
             | Stop::Impossible(_)
-            | Stop::Irreducible(_) => {}
+            | Stop::Irreducible(_)
+            | Stop::Unsupported(_) => {}
         }
         for line in [self.of_shards(stop), self.executed_live()].into_iter().flatten() {
             add(line);

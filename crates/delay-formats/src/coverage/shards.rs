@@ -142,7 +142,8 @@ impl Coverage {
             all.truncated = sum(|coverage| coverage.truncated, shared.truncated);
         }
         let stops = shards.iter().map(|(_, stop)| stop);
-        let weakest = stops.min_by_key(|stop| (stop.is_end(), **stop == Stop::Exhausted))?;
+        let weakest = stops
+            .min_by_key(|stop| (!matches!(stop, Stop::Unsupported(_)), stop.is_end(), **stop == Stop::Exhausted))?;
         Some((all, weakest.clone()))
     }
 

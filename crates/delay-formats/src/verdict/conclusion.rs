@@ -1,6 +1,6 @@
 //! How a search ends, as the harness hears it. Users see a [`Stop`].
 
-use super::{Finding, Stop, Violation};
+use super::{Finding, Stop, Unsupported, Violation};
 use crate::settings::Premises;
 
 /// The result of one search.
@@ -10,20 +10,6 @@ pub enum Conclusion {
     Finished(Stop),
     /// The search has to restart with these premises. If they are the premises that it had, the search lacks splits.
     Refuted(Premises),
-    /// The program does what no search can follow.
-    Unsupported(Unsupported),
-}
-
-/// Why a search has stopped at something that it cannot follow. The test is then open, whatever its budget.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Unsupported {
-    /// A poll of this task does not return.
-    Stuck(String),
-    /// tokio would go on in this way, which the model does not have.
-    Unmodelled(String),
-    /// A monitor has reached this limit of its own.
-    Undecided(String),
 }
 
 impl Conclusion {
@@ -65,9 +51,11 @@ impl From<Finding> for Conclusion {
     fn from(finding: Finding) -> Self {
         match finding.violation {
             Violation::Premises(premises) => Self::Refuted(premises),
-            Violation::Stuck { process } => Self::Unsupported(Unsupported::Stuck(process)),
-            Violation::Unmodelled { what } => Self::Unsupported(Unsupported::Unmodelled(what)),
-            violation @ Violation::Undecided { .. } => Self::Unsupported(Unsupported::Undecided(violation.to_string())),
+            Violation::Stuck { process } => Stop::Unsupported(Unsupported::Stuck(process)).into(),
+            Violation::Unmodelled { what } => Stop::Unsupported(Unsupported::Unmodelled(what)).into(),
+            violation @ Violation::Undecided { .. } => {
+                Stop::Unsupported(Unsupported::Undecided(violation.to_string())).into()
+            }
             _ => Self::Finished(Stop::Found(finding)),
         }
     }

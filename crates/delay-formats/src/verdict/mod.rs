@@ -7,10 +7,10 @@ mod saved;
 mod stop;
 
 use crate::{settings::Premises, site::Site};
-pub use conclusion::{Conclusion, Unsupported};
+pub use conclusion::Conclusion;
 pub use forever::{DeadEnd, Forever, Goal, Lasso};
 use std::fmt;
-pub use stop::{Deviation, Finding, Stop};
+pub use stop::{Deviation, Finding, NONDETERMINISM, Stop, Unsupported, problem};
 
 /// Something the program must not do.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -56,7 +56,7 @@ pub enum Stop {
     Delays,
     /// The samples asked for were taken.
     Samples,
-    /// The time was up, unless `Report::unsupported` gives another reason. A variant for that reason would break exhaustive matches.
+    /// The time was up.
     Time,
     /// The state budget was used up.
     States,
@@ -74,6 +74,20 @@ pub enum Stop {
     Impossible(String),
     /// The program does what it is not known to commute with what.
     Irreducible(String),
+    /// The program does something that no search can follow. More time would not help.
+    Unsupported(Unsupported),
+}
+
+/// Why a search has stopped at something that it cannot follow. The test is then open, whatever its budget.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Unsupported {
+    /// A poll of this task does not return.
+    Stuck(String),
+    /// tokio would go on in this way, which the model does not have.
+    Unmodelled(String),
+    /// A monitor has reached this limit of its own.
+    Undecided(String),
 }
 
 impl Stop {
@@ -87,5 +101,33 @@ impl Stop {
     #[inline]
     pub fn is_open(&self) -> bool {
         self.is_end() || matches!(self, Self::Time | Self::States | Self::Memory | Self::Interrupted)
+    }
+}
+
+/// The explanation that follows a report of nondeterminism.
+pub const NONDETERMINISM: &str = "the same choices led to different behaviour; usual causes: iteration order of std HashMap or HashSet (use delay::collections), SystemTime or Instant (use delay::time), a random generator (use delay::rng), statics, Rc or Arc state shared between tasks, threads, a checkpoint that leaves part of the state out";
+
+/// The error message for a `stop` after which nothing can be said of the program.
+pub fn problem(stop: &Stop) -> Option<String> {
+    match stop {
+        Stop::Nondeterministic(divergence) => {
+            Some(format!("uncontrolled nondeterminism: {divergence}\n  {NONDETERMINISM}"))
+        }
+        Stop::Unsound(process) => Some(format!(
+            "the explorer is not sound: it chose {process}, which cannot run or was already chosen in the same state; check the explorer with delay::explorer::check_soundness"
+        )),
+        Stop::Impossible(what) => Some(what.clone()),
+        Stop::Irreducible(what) => {
+            Some(format!("reduction \"dpor\" does not support {what}: remove the key `reduction`"))
+        }
+        Stop::Exhausted
+        | Stop::Delays
+        | Stop::Samples
+        | Stop::Time
+        | Stop::States
+        | Stop::Memory
+        | Stop::Interrupted
+        | Stop::Found(_)
+        | Stop::Unsupported(_) => None,
     }
 }

@@ -30,7 +30,7 @@ impl Config {
 
     /// Refuses a report that would be another on a faster machine.
     pub(super) fn assert_untimed(&self, report: &Report) {
-        let is_out_of_time = report.stop == Stop::Time && report.unsupported().is_none();
+        let is_out_of_time = report.stop == Stop::Time;
         assert!(self.is_timed() || !is_out_of_time, "the clock has ended this search: set `max_states` or `samples`");
     }
 

@@ -3,18 +3,15 @@
 use super::{failure, session::Failure};
 use delay_formats::{
     coverage::Coverage,
-    verdict::{Stop, Unsupported},
+    verdict::{Stop, Unsupported, problem},
 };
-
-/// The explanation that follows a report of nondeterminism.
-pub(super) const NONDETERMINISM: &str = "the same choices led to different behaviour; usual causes: iteration order of std HashMap or HashSet (use delay::collections), SystemTime or Instant (use delay::time), a random generator (use delay::rng), statics, Rc or Arc state shared between tasks, threads, a checkpoint that leaves part of the state out";
 
 /// What a check covered and found.
 #[derive(Clone, Debug)]
 pub struct Report {
     /// What was covered.
     pub coverage: Coverage,
-    /// Why the search stopped. If the program is [unsupported](Self::unsupported), this is [`Stop::Time`].
+    /// Why the search stopped.
     pub stop: Stop,
     /// The failing execution, minimised.
     pub failure: Option<Failure>,
@@ -33,7 +30,7 @@ impl Report {
 
     /// What the program has done that no search can follow, if the search has stopped for that reason. More time would not help.
     pub fn unsupported(&self) -> Option<Unsupported> {
-        self.coverage.unsupported()
+        if let Stop::Unsupported(reason) = &self.stop { Some(reason.clone()) } else { None }
     }
 
     /// Whether a violation was found.
@@ -59,29 +56,5 @@ impl Report {
         if let Some(problem) = problem(&self.stop) {
             panic!("{problem}");
         }
-    }
-}
-
-/// Why nothing can be said of the program, if so.
-pub(super) fn problem(stop: &Stop) -> Option<String> {
-    match stop {
-        Stop::Nondeterministic(divergence) => {
-            Some(format!("uncontrolled nondeterminism: {divergence}\n  {NONDETERMINISM}"))
-        }
-        Stop::Unsound(process) => Some(format!(
-            "the explorer is not sound: it chose {process}, which cannot run or was already chosen in the same state; check the explorer with delay::explorer::check_soundness"
-        )),
-        Stop::Impossible(what) => Some(what.clone()),
-        Stop::Irreducible(what) => {
-            Some(format!("reduction \"dpor\" does not support {what}: remove the key `reduction`"))
-        }
-        Stop::Exhausted
-        | Stop::Delays
-        | Stop::Samples
-        | Stop::Time
-        | Stop::States
-        | Stop::Memory
-        | Stop::Interrupted
-        | Stop::Found(_) => None,
     }
 }

@@ -10,11 +10,15 @@ mod sampler;
 use super::{
     config::Expect,
     quiet,
-    report::{Report, problem},
+    report::Report,
     session::{Failure, Session},
 };
 use delay_explorers::any::AnyExplorer;
-use delay_formats::{protocol::Reach, settings::Limits, verdict::Stop};
+use delay_formats::{
+    protocol::Reach,
+    settings::Limits,
+    verdict::{Stop, problem},
+};
 use sampler::Sampler;
 
 const HASH_ORDER: &str = "the cause is the order of a std HashMap or HashSet: use `delay::collections`, or `cargo delay test`, which seeds them";

@@ -112,7 +112,7 @@ impl Run<'_, '_, '_> {
         (program.options.patience, program.options.premises_are_given) = (u64::MAX, false);
         let settings = Settings { jobs: 1, ..self.session.settings.with_movers(false) };
         let eager = search::search(program, self.explorer, &settings, &budget, &Keep::nowhere());
-        if matches!(eager.stop, Conclusion::Finished(Stop::Found(_)) | Conclusion::Unsupported(_)) {
+        if matches!(eager.stop, Conclusion::Finished(Stop::Found(_) | Stop::Unsupported(_))) {
             return Ok(Some(eager.stop));
         }
         if let Some(splits) = eager.missing_splits(&program, &budget).filter(|_| eager.stop == Stop::Exhausted) {

@@ -82,9 +82,12 @@ impl Session<'_, '_> {
     fn impossible(&self, outcome: &Report) -> Option<String> {
         if matches!(
             outcome.stop,
-            Stop::Nondeterministic(_) | Stop::Unsound(_) | Stop::Impossible(_) | Stop::Interrupted
+            Stop::Nondeterministic(_)
+                | Stop::Unsound(_)
+                | Stop::Impossible(_)
+                | Stop::Interrupted
+                | Stop::Unsupported(_)
         ) || outcome.coverage.out_of_memory.is_some()
-            || outcome.coverage.is_cut_off()
         {
             return None;
         }

@@ -209,10 +209,13 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
     fn report(self, Outcome { mut coverage, stop }: Outcome) -> Report {
         let stop = match stop {
             Conclusion::Finished(stop) => stop,
-            Conclusion::Unsupported(reason) => coverage.stop_as_unsupported(reason),
             Conclusion::Refuted(_) => crate::bug!("a refuted search is reported"),
         };
-        if self.first.is_unreturned && stop.is_open() && coverage.executions == 0 && !has_ever_returned() {
+        if let Stop::Unsupported(reason) = &stop {
+            coverage.record_unsupported(reason.clone());
+        }
+        let has_no_verdict = stop.is_open() || coverage.is_cut_off();
+        if self.first.is_unreturned && has_no_verdict && coverage.executions == 0 && !has_ever_returned() {
             coverage.totals.corners |= Corner::NoReturn.bit();
             coverage.totals.corners |= if self.first.is_meant { 0 } else { Corner::LongBody.bit() };
         }

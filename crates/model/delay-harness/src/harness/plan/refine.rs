@@ -160,7 +160,7 @@ impl Run<'_, '_, '_> {
             Conclusion::Finished(Stop::Nondeterministic(_)) if self.searched.is_none() => {
                 self.explain_difference(&outcome.coverage)
             }
-            _ => None,
+            Conclusion::Finished(_) => None,
         };
         change.map_or(Ok(outcome), |change| Err(self.begin_anew(&change)))
     }
@@ -220,7 +220,7 @@ impl Run<'_, '_, '_> {
             let what = format!(
                 "{task} relies on a waker that tokio keeps after a future is dropped or reset; poll a kept future last"
             );
-            return Ok(Conclusion::Unsupported(Unsupported::Unmodelled(what)));
+            return Ok(Stop::Unsupported(Unsupported::Unmodelled(what)).into());
         }
         let budget = self.session.budget.overtime();
         let survey_near = || scout::survey_near(before, explorer, &path, &budget);

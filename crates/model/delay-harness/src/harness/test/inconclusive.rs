@@ -18,7 +18,7 @@ impl Run<'_, '_> {
     pub(super) fn found_nothing(&self, report: &Report, config: &Config, only_failures: Option<&str>) -> Ended {
         let (name, mut coverage, mut summary) = (&self.name.path, report.sentences(), report.summary());
         let is_interrupted = report.stop == Stop::Interrupted;
-        let is_out_of_time = report.stop == Stop::Time && report.unsupported().is_none();
+        let is_out_of_time = report.stop == Stop::Time;
         if is_out_of_time && !delay_core::IS_OPTIMISED && !self.emitter.is_heard() {
             let advice =
                 "delay's engine is not optimised; `cargo delay test` searches further in the same time, and so does";

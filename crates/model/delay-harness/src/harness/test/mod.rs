@@ -16,7 +16,7 @@ use super::{
     failure,
     inspect::Inspected,
     quiet::{self, Prints},
-    report::{NONDETERMINISM, Report, problem},
+    report::Report,
     schedule,
     session::{Failure, Shown, Standing, Work},
     setup::{OwnExplorer, Setup, unknown_explorer, with_session},
@@ -39,7 +39,7 @@ use delay_formats::{
     report::Row,
     settings::{Algorithm, Limits},
     trace::{TestName, Trace, pin, text},
-    verdict::{Stop, Violation},
+    verdict::{NONDETERMINISM, Stop, Violation, problem},
 };
 use pins::Pins;
 use risk::Accepted;
