@@ -15,6 +15,7 @@ use std::fmt;
 
 /// How an explorer is not sound.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Unsound {
     /// The events it was told, in order.
     pub history: Vec<Event>,

@@ -333,15 +333,10 @@ mod tests {
         let all = [("mode", "ss"), ("expect", "pass")].iter().chain(settings);
         let settings: BTreeMap<_, _> = all.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let mode = settings["mode"].parse::<Algorithm>().unwrap();
-        let (strata, empty) = (
-            vec![Stratum { delays: 1, samples: 50, exact: 50 }],
-            Coverage::new(&Settings { mode, shard, ..Settings::default() }),
-        );
-        Covered {
-            settings,
-            stop: Stop::Samples,
-            coverage: Coverage { executions: 50, strata, choices: 3, met_choice: true, ..empty },
-        }
+        let mut coverage = Coverage::new(&Settings { mode, shard, ..Settings::default() });
+        coverage.strata = vec![Stratum { delays: 1, samples: 50, exact: 50 }];
+        (coverage.executions, coverage.choices, coverage.met_choice) = (50, 3, true);
+        Covered { settings, stop: Stop::Samples, coverage }
     }
 
     fn finished(verdict: Verdict, covered: Covered) -> Event {

@@ -49,10 +49,10 @@ pub struct Stratum {
 }
 
 /// What a search covered.
-// Users can match on all fields of this struct, so a new field would break their code. Add new figures to `Totals`.
 // Neither a merged nor a resumed search may state what the skipped fields say.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct Coverage {
     /// Which search.
     pub algorithm: Algorithm,

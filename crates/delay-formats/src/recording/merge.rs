@@ -56,6 +56,7 @@ pub struct Carried {
 
 /// Something a recording lacks. What was checked without it may have been judged wrongly.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
 pub struct Gap {
     /// The file.
     pub recording: PathBuf,
@@ -65,6 +66,14 @@ pub struct Gap {
     pub what: Lack,
     /// How much of it.
     pub count: u64,
+}
+
+impl Gap {
+    /// The `process` has received `count` messages whose sends are in no recording.
+    #[doc(hidden)]
+    pub fn unsent(recording: PathBuf, process: String, count: u64) -> Self {
+        Self { recording, process, what: Lack::Unsent, count }
+    }
 }
 
 /// What a recording lacks.

@@ -2,6 +2,7 @@
 
 /// Which awaited ops have a scheduling point before them. With each, an op that does not wait gets one where it races with another task.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[non_exhaustive]
 pub enum Granularity {
     /// Before each awaited op, except a receive that finds a message in an unbounded FIFO queue, where no other task
     /// can tell the difference. This is the granularity of P.
@@ -19,6 +20,7 @@ pub enum Granularity {
 
 /// What ends an execution whose body has returned while other processes can still run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[non_exhaustive]
 pub enum End {
     /// The execution goes on until nothing can happen any more.
     #[default]
@@ -29,6 +31,7 @@ pub enum End {
 
 /// What the panic of a spawned task is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub enum Panics {
     /// A failure.
     #[default]
@@ -39,6 +42,7 @@ pub enum Panics {
 
 /// Whether processes other than the body may be left waiting at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[non_exhaustive]
 pub enum Waiting {
     /// Servers may wait for ever.
     #[default]
@@ -49,6 +53,7 @@ pub enum Waiting {
 
 /// What a branch on inputs costs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[non_exhaustive]
 pub enum Inputs {
     /// Each outcome but that for the values nearest to zero costs a delay.
     #[default]

@@ -164,6 +164,7 @@ impl BudgetId {
 
 /// What becomes of the messages to a node that is down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[non_exhaustive]
 pub enum Mail {
     /// The messages are lost, including those that wait at the node when it crashes.
     #[default]
@@ -174,6 +175,7 @@ pub enum Mail {
 
 /// Which timers may fire when.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[non_exhaustive]
 pub enum Time {
     /// Any timer may fire at any time after it was set, as in P.
     Any,

@@ -64,6 +64,7 @@ impl Fingerprints {
 /// Which executions an exhaustive search leaves out because others stand for them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
 #[cfg_attr(feature = "results", derive(serde::Serialize, serde::Deserialize), serde(rename_all = "kebab-case"))]
+#[non_exhaustive]
 pub enum Reduction {
     /// None for the order of their steps. A test that names no reduction differs: its search, if large, makes independent steps in one order.
     #[default]
@@ -106,6 +107,7 @@ impl Reduction {
 
 /// How an exhaustive search knows what a process does next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash, Default)]
+#[non_exhaustive]
 pub enum Execution {
     /// By what it was seen doing before; live where that is not known, or the program does not lend itself to it.
     ///

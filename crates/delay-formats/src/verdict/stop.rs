@@ -49,6 +49,7 @@ impl Finding {
 
 /// Why a search stopped.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Stop {
     /// Nothing was left to visit.
     Exhausted,

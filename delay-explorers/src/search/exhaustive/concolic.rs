@@ -34,12 +34,13 @@ pub fn search(context: &Context<'_, '_>) -> Outcome {
         meter: budget.meter(),
         states_max: budget.states_max(),
         is_efficient: settings.plan.movers,
-        coverage: Coverage { has_movers: settings.plan.movers, ..Coverage::new(settings) },
+        coverage: Coverage::new(settings),
         stack: Vec::new(),
         path: Vec::new(),
         trace: Trace::default(),
         races: Vec::new(),
     };
+    search.coverage.has_movers = settings.plan.movers;
     search.live.note_accesses();
     match search.run(explorer.clone()).err().unwrap_or(Stop::Exhausted.into()) {
         Conclusion::Finished(Stop::Irreducible(_)) => {

@@ -42,9 +42,9 @@ impl<V: Visited> Search<'_, '_, V> {
     /// # Errors
     /// What it has visited does not fit into the memory. What it had covered.
     pub(super) fn take_up(&mut self, saved: Position) -> Result<(), Box<Coverage>> {
-        let Position { coverage, bound, now, next, visited, names } = saved;
+        let Position { mut coverage, bound, now, next, visited, names } = saved;
         let Coverage { cache_max, part, max_delays, .. } = *locked(&self.coverage);
-        let coverage = Coverage { cache_max, part, max_delays, ..coverage };
+        (coverage.cache_max, coverage.part, coverage.max_delays) = (cache_max, part, max_delays);
         let is_alike = !V::MERGES || visited.fingerprints == self.settings.fingerprints;
         assert!(is_alike, "a search goes on with fingerprints of as many bits as it began with");
         let Some(visited) = V::again(&visited, self.budget.cache_max()) else { return Err(Box::new(coverage)) };

@@ -201,7 +201,9 @@ impl<'s, V: Visited> Resumable<'s> for Ses<'s, '_, V> {
 
     fn coverage(&mut self) -> Coverage {
         let Some((search, worker)) = &mut self.attempt else { return Coverage::new(&self.settings) };
-        Coverage { states: V::of(&search.visited).count(), ..search.so_far(worker) }
+        let mut coverage = search.so_far(worker);
+        coverage.states = V::of(&search.visited).count();
+        coverage
     }
 
     fn cuts(&mut self) -> Option<&mut Cuts> {

@@ -200,7 +200,8 @@ mod tests {
         let open: Vec<_> = (0..100).map(|step| Departure { step, delays: 1..2, kind: kind(step) }).collect();
         let (mut times, mut random) = ([0; 100], SplitMix64::new(1));
         (0..DRAWS).for_each(|_| times[draw(&open, 3, &mut random).step as usize] += 1);
-        let coverage = Coverage { choices: 100, ..Coverage::new(&Settings::default()) };
+        let mut coverage = Coverage::new(&Settings::default());
+        coverage.choices = 100;
         let printed = (1.0 - coverage.miss_chance(&Stratum { delays: 1, samples: 1, exact: 1 })) * f64::from(DRAWS);
         // Five standard deviations.
         assert!(times.iter().all(|times| f64::from(*times) > printed - 5.0 * printed.sqrt()), "{times:?}");

@@ -167,7 +167,8 @@ impl<'s, 'b: 's> Window<'s, 'b> {
             None => None,
             Some(Conclusion::Finished(stop)) if stop.is_open() => Some(stop),
             Some(stop) => {
-                let coverage = Coverage { cache: shared.settings.cache, ..self.coverage.clone() };
+                let mut coverage = self.coverage.clone();
+                coverage.cache = shared.settings.cache;
                 return Err(Box::new(Ended { outcome: Outcome { coverage, stop }, options: self.program.options }));
             }
         };

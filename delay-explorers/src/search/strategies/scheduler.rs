@@ -11,7 +11,7 @@ use crate::{
 };
 use delay_core::live::statics;
 use delay_formats::{
-    coverage::{self, Coverage},
+    coverage::{self},
     settings::{Settings, splits::Splits},
     verdict::{Conclusion, Stop},
 };
@@ -212,7 +212,8 @@ impl<'s, 'b> Scheduler<'s, 'b> {
             return *ended;
         }
         let Some(Ended { outcome: Outcome { mut coverage, stop }, options }) = shared.lead.take() else {
-            let coverage = Coverage { met_choice: true, ..shared.coverage.clone() };
+            let mut coverage = shared.coverage.clone();
+            coverage.met_choice = true;
             return Ended { outcome: Outcome { coverage, ..last.outcome.clone() }, options: shared.program.options };
         };
         let is_lead_final = has_lead_ended && stop != Stop::States && last.outcome.stop != Stop::Interrupted;

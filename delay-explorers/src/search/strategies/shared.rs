@@ -107,6 +107,8 @@ impl<'s, 'b> Shared<'s, 'b> {
         facts: Facts,
         resources: &Resources<'s>,
     ) -> Self {
+        let mut coverage = Coverage::new(settings);
+        (coverage.baseline, coverage.probed) = (resources.baseline.clone(), resources.samples);
         Self {
             program,
             explorer: explorer.clone(),
@@ -124,11 +126,7 @@ impl<'s, 'b> Shared<'s, 'b> {
             exempt_time: Duration::ZERO,
             tips: Vec::new(),
             has_met_condition: false,
-            coverage: Coverage {
-                baseline: resources.baseline.clone(),
-                probed: resources.samples,
-                ..Coverage::new(settings)
-            },
+            coverage,
             lead_so_far: Coverage::new(settings),
             lead: None,
         }
@@ -277,7 +275,8 @@ impl<'s, 'b> Shared<'s, 'b> {
         {
             (premises.reads_clock, options.premises.reads_clock) = (false, false);
         }
-        let coverage = Coverage { totals: totals.clone(), probed: self.coverage.probed, ..self.lead_so_far.clone() };
+        let mut coverage = self.lead_so_far.clone();
+        (coverage.totals, coverage.probed) = (totals.clone(), self.coverage.probed);
         Box::new(Ended { outcome: Outcome { coverage, stop }, options })
     }
 

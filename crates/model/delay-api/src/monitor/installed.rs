@@ -48,6 +48,7 @@ impl fmt::Display for Objection {
 
 /// What to do when a monitor of a [`Watch`] objects.
 #[derive(Clone)]
+#[non_exhaustive]
 pub enum OnViolation {
     /// A `tracing` event at error level.
     Log,

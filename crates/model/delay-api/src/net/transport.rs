@@ -73,6 +73,7 @@ pub trait Transport: Send + Sync + 'static {
 
 /// Who is at the other side, as far as a transport knows.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Identity {
     /// Whoever it says it is.
     Claimed,

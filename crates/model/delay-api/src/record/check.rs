@@ -14,7 +14,7 @@ use crate::{
 use delay_formats::{
     limits,
     numbers::{count, grouped},
-    recording::merge::{Carried, Entry, Gap, Lack, Merged, Unreadable},
+    recording::merge::{Carried, Entry, Gap, Merged, Unreadable},
 };
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -226,7 +226,7 @@ impl Post {
 
     fn gaps(self) -> impl Iterator<Item = Gap> {
         let unsent = self.unsent.into_iter();
-        unsent.map(|((recording, process), count)| Gap { recording, process, what: Lack::Unsent, count })
+        unsent.map(|((recording, process), count)| Gap::unsent(recording, process, count))
     }
 }
 

@@ -152,6 +152,7 @@ impl<T> fmt::Debug for Log<T> {
 
 /// What a log holds.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
 pub struct Records<T> {
     /// The records, in the order in which they were appended.
     pub records: Vec<T>,

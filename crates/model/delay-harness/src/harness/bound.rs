@@ -12,6 +12,7 @@ use std::str::FromStr;
 
 /// What a test does about failures with more delays than its `max_delays`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub enum BeyondBound {
     /// Samples may exceed the bound. A failure there is reported as a risk, however few deviations it has.
     Warn,

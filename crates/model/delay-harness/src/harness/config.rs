@@ -34,6 +34,7 @@ pub enum Expect {
 
 /// Which of tokio's runtimes is explored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub enum Flavor {
     /// Other tasks can come in between any two operations.
     #[default]
@@ -44,6 +45,7 @@ pub enum Flavor {
 
 /// What a test does if its search finds nothing but proves little, for example because it ran out of time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub enum Inconclusive {
     /// The test passes.
     Allow,

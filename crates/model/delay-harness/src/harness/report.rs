@@ -8,6 +8,7 @@ use delay_formats::{
 
 /// What a check covered and found.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct Report {
     /// What was covered.
     pub coverage: Coverage,

@@ -50,6 +50,7 @@ pub(super) enum Shown {
 
 /// A failing execution, confirmed and minimised.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct Failure {
     /// What is saved.
     pub trace: Trace,

@@ -95,7 +95,8 @@ pub(crate) fn search(context: &Context<'_, '_>) -> Outcome {
         }
         (stop, _) => stop,
     };
-    let mut coverage = Coverage { bound: dpor.bound, frontier: dpor.tree.unfinished(), ..dpor.coverage };
+    let mut coverage = dpor.coverage;
+    (coverage.bound, coverage.frontier) = (dpor.bound, dpor.tree.unfinished());
     coverage.absorb(&dpor.live.totals());
     Outcome { coverage, stop }
 }

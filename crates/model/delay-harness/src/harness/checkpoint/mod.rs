@@ -136,8 +136,9 @@ impl Checkpoint {
         let path = self.path.display();
         let why = match (&coverage.lassos, coverage.reduction) {
             (Some(_), _) => Some("the test has a liveness monitor, and the search for its loops cannot be saved"),
-            (None, Reduction::Dpor) => Some("a search with partial-order reduction cannot be saved"),
-            (None, Reduction::None) => None,
+            (None, reduction) => {
+                (reduction != Reduction::None).then_some("a search with partial-order reduction cannot be saved")
+            }
         };
         if let Some(why) = why {
             return Some(format!("the search was not saved: {why}"));

@@ -39,14 +39,12 @@ fn entry(number: u32) -> Entry {
 }
 
 fn exhaustive() -> Saved {
-    let coverage = Coverage {
-        states: 3,
-        transitions: 4,
-        states_per_bound: vec![1, 3],
-        completed_bound: Some(1),
-        totals: Totals { steps: 5, woken_first: Some("w".to_owned()), ..Totals::default() },
-        ..Coverage::new(&Settings::default())
-    };
+    let mut coverage = Coverage::new(&Settings::default());
+    coverage.states = 3;
+    coverage.transitions = 4;
+    coverage.states_per_bound = vec![1, 3];
+    coverage.completed_bound = Some(1);
+    coverage.totals = Totals { steps: 5, woken_first: Some("w".to_owned()), ..Totals::default() };
     Saved::Exhaustive(Position {
         coverage,
         bound: 2,
