@@ -9,6 +9,7 @@ use crate::{
 };
 use delay_driver::risk::Risk;
 use delay_formats::{coverage::Conditions, trace::TestName};
+use delay_sim::wire::Settings;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeSet,
@@ -108,8 +109,8 @@ pub(crate) struct Outputs {
 /// What to try on one test, and what to make of a finding.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Policy {
-    /// The text of [`delay_sim::wire::Settings`].
-    pub(crate) settings: String,
+    #[serde(with = "settings_text")]
+    pub(crate) settings: Settings,
     pub(crate) denied: BTreeSet<Risk>,
     /// From the settings file.
     pub(crate) accepted: BTreeSet<Risk>,
@@ -143,5 +144,19 @@ impl Turn {
     /// The test's part of what is left. What it does not use goes to those after it.
     pub(crate) fn share(&self) -> Duration {
         self.ends.duration_since(SystemTime::now()).unwrap_or_default() / self.sharers
+    }
+}
+
+/// The simulator does not depend on serde, so its settings cross to the exploring process as their text.
+mod settings_text {
+    use delay_sim::wire::Settings;
+    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+
+    pub(super) fn serialize<S: Serializer>(settings: &Settings, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(settings)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Settings, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
     }
 }

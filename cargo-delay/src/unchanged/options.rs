@@ -49,7 +49,7 @@ impl UnchangedArgs {
     /// The time that the tests of a run share. `is_bounded` says that the user has given each test its length.
     pub(crate) fn shared_budget(&self, tests: &[Test], is_bounded: bool) -> Option<Duration> {
         // Each race of requests brings its own time.
-        let races = |job: &Job| job.policy.settings.parse().is_ok_and(|it: Settings| it.has(Switch::RaceRequests));
+        let races = |job: &Job| job.policy.settings.has(Switch::RaceRequests);
         let is_bounded = is_bounded || tests.iter().filter_map(|test| test.unchanged.as_ref()).any(races);
         self.run_budget.map(Duration::from_millis).or((!is_bounded).then_some(RUN_BUDGET))
     }
@@ -82,7 +82,7 @@ impl UnchangedArgs {
             ..Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&self.faults).copied().collect())
         };
         Policy {
-            settings: Risk::excluded(&without, &all).to_string(),
+            settings: Risk::excluded(&without, &all),
             denied,
             accepted,
             accepted_races: entries.iter().flat_map(|entry| &entry.accept_races).map(|pair| pair.0.clone()).collect(),

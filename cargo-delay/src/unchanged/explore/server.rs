@@ -26,9 +26,7 @@ use delay_formats::{
 use delay_sim::{
     access::ACCESS_ENV,
     places::PLACES_ENV,
-    wire::{
-        Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, Settings, THREADS_MAX, executable::EXECUTABLES_ENV,
-    },
+    wire::{Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, THREADS_MAX, executable::EXECUTABLES_ENV},
 };
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -95,8 +93,8 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
     let executables = job.executables.as_ref().map(|list| fast::executables(binary).unwrap_or_else(|| list.clone()));
     command.envs(executables.map(|list| (EXECUTABLES_ENV, list)));
     // With faults, any program that listens is a node too.
-    let has_faults = || job.policy.settings.parse().is_ok_and(|it: Settings| !it.faults.is_empty());
-    command.envs((job.may_start_nodes || job.executables.is_some() && has_faults()).then_some((NODES_ENV, "1")));
+    let has_faults = !job.policy.settings.faults.is_empty();
+    command.envs((job.may_start_nodes || job.executables.is_some() && has_faults).then_some((NODES_ENV, "1")));
     // These would cost time in every execution, or change its steps.
     command.env_remove("TERM").env("RUST_BACKTRACE", "0").env_remove("RUST_LIB_BACKTRACE");
     command

@@ -36,7 +36,7 @@ impl Session {
         if self.job.turn.is_some_and(|turn| turn.has_passed && turn.share() <= turn.spent) {
             return Ok(self.not_explored(&Need::MoreTime.row().note.unwrap_or_default()));
         }
-        let settings = self.requested_settings()?;
+        let settings = self.requested_settings();
         let mut survey = match Survey::begin(&mut self.driver, settings, self.job.policy.denied.clone()) {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
@@ -97,10 +97,9 @@ impl Session {
     }
 
     /// The settings that the user has asked for, without the checks of memory if this binary cannot have them.
-    fn requested_settings(&self) -> io::Result<Settings> {
-        let settings =
-            Settings { date: Some(start_date()), ..self.job.policy.settings.parse().map_err(io::Error::other)? };
-        Ok(Risk::excluded(Risk::MEMORY.iter().filter(|_| self.job.memory_obstacle.is_some()), &settings))
+    fn requested_settings(&self) -> Settings {
+        let settings = Settings { date: Some(start_date()), ..self.job.policy.settings.clone() };
+        Risk::excluded(Risk::MEMORY.iter().filter(|_| self.job.memory_obstacle.is_some()), &settings)
     }
 
     /// Turns the first risk that a pin has recorded into a failure of the test.
@@ -182,7 +181,7 @@ impl Session {
             self.postpone(&Need::MoreTime);
         }
         let policy = &self.job.policy;
-        let wants_checks = policy.settings.parse().is_ok_and(|settings: Settings| settings.checks_memory());
+        let wants_checks = policy.settings.checks_memory();
         survey.memory_obstacle = self.job.memory_obstacle.clone().filter(|_| wants_checks);
         (survey.accepted_risks, survey.has_unsafe) = (policy.accepted.clone(), self.job.has_unsafe);
         let flavor_failure = survey.always_failing().map(|schedule| self.title(schedule)).transpose()?;
