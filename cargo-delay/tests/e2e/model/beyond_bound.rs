@@ -66,9 +66,9 @@ fn the_risk_is_replayed_pinned_and_set_in_the_settings_file() {
     let project = Project::new("beyond_kept", LIBRARY);
     let deny =
         |kind| project.write(".config/delay.toml", &format!("[[overrides]]\nfilter = 'all()'\ndeny = ['{kind}']\n"));
-    deny("risks");
+    deny("flavor");
     project.delay(&["test", "warned"]).ends_with(0).says(&["RISK"]);
-    deny("beyond-bound");
+    deny("risks");
     project.delay(&["test", "warned"]).ends_with(100);
     project.delay(&["test", "warned", "--accept-risks"]).ends_with(0).says(&["now accepts 1 risk in 1 test"]);
     project.delay(&["test", "warned"]).ends_with(0).says(&["1 accepted finding"]).does_not_say(TITLE);
