@@ -31,8 +31,6 @@ use std::{
     path::{self, Path, PathBuf},
 };
 
-const MIGRATED: &str = "same steps, in the form of this release";
-
 /// What the current program makes of a trace.
 enum Followed {
     To(Box<Trace>),
@@ -188,7 +186,7 @@ impl Pinner<'_> {
         let is_same = |now: &Trace| {
             pin::snapshot(now, source) == pin::snapshot(&then, source) || is_migration(now) && !self.arguments.update
         };
-        let change = |now: &Trace| if is_migration(now) { MIGRATED } else { change(&then, now, expects_failure) };
+        let change = |now: &Trace| change(&then, now, expects_failure, is_migration(now));
         match self.follow(test, path)? {
             Followed::To(now) if is_fixed(&now) => return Ok(Some(Review::Current)),
             Followed::To(now) if is_failing(&now) && (is_same(&now) || !self.arguments.update) => {
@@ -261,10 +259,12 @@ fn has_same_steps(then: &Trace, now: &Trace) -> bool {
 }
 
 /// Describes how a pin has changed. A pin stays a failing trace after its bug is fixed, so a new failure may mean that the bug is back.
-fn change(then: &Trace, now: &Trace, expects_failure: bool) -> &'static str {
+fn change(then: &Trace, now: &Trace, expects_failure: bool, is_migration: bool) -> &'static str {
     match (&then.verdict, &now.verdict) {
         (Verdict::Fail, Verdict::Pass) => "it passes now",
         (Verdict::Pass, Verdict::Fail) => "it fails again",
+        (Verdict::Fail, _) if is_migration => "it still fails, and is now in the form of this release",
+        _ if is_migration => "it is now in the form of this release",
         (Verdict::Fail, Verdict::Fail) if !expects_failure => "it fails again, with other steps",
         _ => "same outcome, other steps",
     }

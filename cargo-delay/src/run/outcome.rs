@@ -118,6 +118,9 @@ impl Story {
                 push_bounded(&mut self.pins, pin);
             }
             Event::Replayed(replayed) => self.replayed = Some(replayed),
+            // A test that begins anew repeats what it has said about its pins.
+            Event::Warning { text } if self.warnings.contains(&text) => {}
+            Event::Note { text } if self.notes.contains(&text) => {}
             Event::Warning { text } => push_bounded(&mut self.warnings, text),
             Event::Note { text } => push_bounded(&mut self.notes, text),
             Event::Reach(reach) => self.reach = Some(reach),

@@ -20,7 +20,7 @@ extern "C" {
 #[repr(C)]
 struct Slice(*const u8, usize);
 
-/// Makes a request of `crates/simulator/delay-sim/src/wire/control.rs`. It is public for `sometimes!`, and for earlier releases of `delay-tokio`.
+/// Makes a request of `crates/simulator/delay-sim/src/wire/control.rs`. It is public for `sometimes!`.
 pub fn call(request: &str, text: &str) -> bool {
     // SAFETY: both texts outlive the call.
     unsafe { delay_sim_control(Slice(request.as_ptr(), request.len()), Slice(text.as_ptr(), text.len())) }

@@ -10,7 +10,7 @@ use delay_formats::trace::Trace;
 use delay_sim::{
     http::Message,
     scenario::{Callable, REQUESTS},
-    wire::{REVISION, Schedule, Settings},
+    wire::{REVISION, Settings},
 };
 use std::mem;
 
@@ -31,18 +31,16 @@ pub(super) struct Saved {
 impl Session {
     pub(super) fn migrated(&mut self, mut trace: Trace) -> Result<Saved, Halt> {
         let mut incident = incident_of(&trace)?;
-        let Schedule { settings, seed, .. } = &mut incident.schedule;
+        let settings = &mut incident.schedule.settings;
         let revision = mem::replace(&mut settings.revision, REVISION);
         if revision < PROGRAMS {
             settings.real_binaries = vec![Settings::ALL_BINARIES.to_owned()];
         }
-        if let Some(scenario) = settings.scenario.as_ref().filter(|it| it.race == REQUESTS && revision < REQUEST_NAMES)
-        {
-            let serial = Schedule::new(Settings { scenario: None, ..settings.clone() }, *seed, Vec::new());
-            let serial = self.driver.run_to_end(&serial)?;
-            let requests: Vec<_> = serial.callables.iter().filter(|it| it.race == REQUESTS).collect();
+        let scenario = incident.schedule.settings.scenario.as_ref();
+        if let Some(scenario) = scenario.filter(|it| it.race == REQUESTS && revision < REQUEST_NAMES) {
+            let requests = self.driver.default_requests(&incident.schedule)?;
             let indices = scenario.callers.iter().flatten();
-            let names = incident.calls.iter().zip(indices).map(|(name, index)| present_name(name, *index, &requests));
+            let names = incident.calls.iter().zip(indices).map(|(name, index)| present_name(name, *index, requests));
             let names: Vec<String> = names.collect();
             if let Some(title) = trace.violation.first_mut() {
                 *title = renamed(title, &incident.calls, &names);
@@ -54,7 +52,7 @@ impl Session {
 }
 
 /// The name of the request nearest to `index` that had the name `former`. Without such a request, the name stays.
-fn present_name(former: &str, index: usize, requests: &[&Callable]) -> String {
+fn present_name(former: &str, index: usize, requests: &[Callable]) -> String {
     let had_name = |it: &Callable| Message::request(&it.source.to_bytes()).is_some_and(|it| it.former_name() == former);
     let fitting = requests.iter().enumerate().filter(|(_, it)| had_name(it));
     fitting.min_by_key(|(at, _)| at.abs_diff(index)).map_or(former, |(_, it)| &it.name.0).to_owned()
@@ -86,7 +84,7 @@ mod tests {
         };
         let requests =
             [request("POST /rpc#open", "/rpc"), request("POST /{id}", "/bakoti"), request("POST /rpc#pay", "/rpc")];
-        let name = |former, index| present_name(former, index, &requests.each_ref());
+        let name = |former, index| present_name(former, index, &requests);
         assert_eq!([name("POST /rpc", 0), name("POST /rpc", 3)], ["POST /rpc#open", "POST /rpc#pay"]);
         assert_eq!([name("POST /bakoti", 0), name("POST /gone", 0)], ["POST /{id}", "POST /gone"]);
 

@@ -177,7 +177,8 @@ fn requests_race_only_with_the_flag_and_each_pair_is_shown_once() {
 
 #[test]
 fn the_outcome_has_the_end_of_the_test_and_the_requests_of_the_service_but_no_secrets() {
-    explore(&project(), "30", "requests::outcomes:: --race-requests --deny requests --no-fail-fast -v")
+    let project = project();
+    explore(&project, "30", "requests::outcomes:: --race-requests --deny requests --no-fail-fast -v")
         .ends_with(100)
         .says(&[
             "the service sends POST /charges/{id}  2 requests        1 request",
@@ -188,6 +189,15 @@ fn the_outcome_has_the_end_of_the_test_and_the_requests_of_the_service_but_no_se
             "2 passed",
         ])
         .does_not_say("SEKRET");
+
+    // Release 0.4 has named a request without its operation.
+    let saved = fs::read_to_string(trace("requests::outcomes::racy_store")).unwrap();
+    let revision = format!("revision={}", delay_sim::wire::REVISION);
+    project.write("old.trace", &saved.replace("#like", "").replace(&revision, "revision=4"));
+    project
+        .delay(&["replay", "old.trace", "--lib"])
+        .ends_with(0)
+        .says(&["as recorded: no serial order of POST /likes#like"]);
 }
 
 #[test]

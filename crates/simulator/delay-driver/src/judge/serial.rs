@@ -16,7 +16,7 @@ use crate::{
     },
 };
 use delay_sim::{
-    scenario::{FAILS, PANICS, REQUESTS, Scenario, Source, Status, Tempo, Text},
+    scenario::{Callable, FAILS, PANICS, REQUESTS, Scenario, Source, Status, Tempo, Text},
     wire::{End, Explorer, Fact, Limits, Schedule, Settings, Switch},
 };
 use std::{rc::Rc, time::Duration};
@@ -39,17 +39,23 @@ fn ending(scenario: &Scenario, execution: &Execution) -> Option<Ending> {
 }
 
 impl Driver {
-    /// `schedule`, with the responses that the simulator needs if it races requests.
-    pub(crate) fn with_usual_responses(&mut self, schedule: &Schedule) -> Result<Option<Schedule>, Halt> {
-        let Some(scenario) = schedule.settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else {
-            return Ok(None);
-        };
+    /// The requests that the test sends under the settings of a `schedule` if none of them race. Only the first call runs the test.
+    pub fn default_requests(&mut self, schedule: &Schedule) -> Result<&[Callable], Halt> {
         if self.oracle.requests.is_none() {
             let default =
                 Schedule::new(Settings { scenario: None, ..schedule.settings.clone() }, schedule.seed, Vec::new());
             let execution = self.run(&default, Limits { is_proving: true, ..self.budget.limits(Duration::MAX) })?;
             self.oracle.requests = Some(execution.callables.iter().filter(|it| it.race == REQUESTS).cloned().collect());
         }
+        Ok(self.oracle.requests.as_deref().unwrap_or_default())
+    }
+
+    /// `schedule`, with the responses that the simulator needs if it races requests.
+    pub(crate) fn with_usual_responses(&mut self, schedule: &Schedule) -> Result<Option<Schedule>, Halt> {
+        let Some(scenario) = schedule.settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else {
+            return Ok(None);
+        };
+        self.default_requests(schedule)?;
         let calls = || scenario.slots().map(|(_, call)| call);
         let held = self.oracle.requests.as_ref().and_then(|all| all.get(..=calls().max()?));
         // Copies of one request need no earlier message.
