@@ -39,7 +39,13 @@ impl Session {
         if has_real_sleeps {
             self.driver.budget = before;
         }
-        staged
+        let mut staged = staged?;
+        let (schedule, execution) = &mut staged.run;
+        // After an edit, a fault may wait longer for the call at which it strikes. Reports have to name the time at which it did.
+        if staged.fails && u64::from(execution.totals.steps) != trace.steps {
+            *schedule = execution.resolved(schedule);
+        }
+        Ok(staged)
     }
 
     /// The state of a dormant or stale pin, if an event of its trace could not be staged. An old pin is never stale.

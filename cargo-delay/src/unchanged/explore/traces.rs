@@ -102,8 +102,10 @@ impl Session {
     pub(super) fn replay(&mut self, path: &Path) -> Result<Ended, Halt> {
         let (then, Staged { run: (schedule, execution), .. }) = self.load_and_run(path)?;
         let replayed = self.compare(&then, &schedule, &execution)?;
-        let has_moved = schedule != then.incident.schedule || execution.taken.len() < schedule.deviations.len();
-        if replayed.outcome == ReplayOutcome::AsRecorded && has_moved {
+        let has_moved = schedule != then.incident.schedule
+            || execution.taken.len() < schedule.deviations.len()
+            || u64::from(execution.totals.steps) != then.trace.steps;
+        if replayed.outcome == ReplayOutcome::AsRecorded && has_moved && !execution.passes() {
             self.emitter.send(Event::Warning { text: MOVED.to_owned() });
         }
         self.emitter.send(Event::Replayed(replayed));

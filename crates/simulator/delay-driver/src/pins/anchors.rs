@@ -3,7 +3,7 @@
 //! The *anchor* of a deviation is the operation and the function of the step at which the deviation was saved (its [`Label`]).
 
 use crate::execution::Execution;
-use delay_sim::wire::{Branch, Deviation, Event, Fact, Kind, LATENESS, Label, delay};
+use delay_sim::wire::{Branch, Deviation, Event, Fact, FaultPoint, Kind, LATENESS, Label, delay};
 use std::{cmp::Reverse, collections::HashMap};
 
 /// Multiplies the rank of a pick that departs from the incident, such as another seed or a further delay.
@@ -44,6 +44,12 @@ pub(super) fn picks(saved: &Deviation, is_choice: bool, execution: &Execution) -
     let mut offers = HashMap::<_, Vec<u32>>::new();
     for Branch { deviation: Deviation { process, label, nth, alternative }, .. } in execution.values(Fact::Branches) {
         offers.entry((process, label, nth)).or_default().push(alternative);
+    }
+    // An execution with many states of the disk reports no branches, but still its crash points.
+    for FaultPoint { deviation: Deviation { process, label, nth, alternative }, .. } in
+        execution.values(Fact::FaultPoints)
+    {
+        offers.entry((process, label, nth)).or_insert_with(|| (1..=alternative).take(RANK_MAX).collect());
     }
     let offered = |step: &Event| offers.get(&(step.process.clone(), step.label, step.visit));
     // A fault must not come where no search would put one, as in the set-up of a test.
