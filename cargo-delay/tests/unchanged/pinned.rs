@@ -85,3 +85,27 @@ async fn ignored_error() {
     save("new");
     assert!(std::fs::read(&path).ok().is_none_or(|text| text == b"new"), "the state is lost");
 }
+
+/// With the log, a crash can leave so many states of the disk that the saved number means another one.
+#[test]
+fn unsynced_rename() {
+    let directory = std::env::temp_dir();
+    let (draft, path) = (directory.join("draft"), directory.join("settings"));
+    let sync = |path: &std::path::Path| std::fs::File::open(path).unwrap().sync_all().unwrap();
+    delay_testkit::crash_test(
+        |progress| {
+            for text in ["one", "two"] {
+                // edit: std::fs::write(directory.join("log"), text).unwrap();
+                std::fs::write(&draft, text).unwrap();
+                // fix: sync(&draft);
+                std::fs::rename(&draft, &path).unwrap();
+                sync(&directory);
+                progress.confirm(text);
+            }
+        },
+        |confirmed| {
+            let text = std::fs::read_to_string(&path).unwrap_or_default();
+            assert!(confirmed.is_empty() || text == "one" || text == "two", "the settings are damaged");
+        },
+    );
+}

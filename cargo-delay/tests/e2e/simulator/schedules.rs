@@ -2,7 +2,7 @@
 
 use crate::support::{
     project::{Outcome, Project},
-    unchanged::package,
+    unchanged::{package, package_depending},
 };
 use std::{fs, sync::LazyLock};
 
@@ -92,15 +92,17 @@ fn a_pin_shows_its_bug_after_edits() {
 
 #[test]
 fn pins_of_races_risks_and_faults_survive_a_log_line_an_idle_task_and_an_earlier_request() {
-    let (project, source) =
-        (package("edited", "version = '1'", "mod pinned;"), include_str!("../../unchanged/pinned.rs"));
-    let tests = ["two_clients", "raced_request", "late_writer", "ignored_error"];
+    let testkit = format!("\ndelay-testkit.path = '{}/testkit'", env!("CARGO_MANIFEST_DIR"));
+    let project = package_depending("edited", "version = '1'", "mod pinned;", &testkit);
+    let source = include_str!("../../unchanged/pinned.rs");
+    let tests = ["two_clients", "raced_request", "late_writer", "ignored_error", "unsynced_rename"];
     project.write("src/pinned.rs", source);
     for (test, flag) in tests.into_iter().zip([
         "--without=short-io",
         "--race-requests",
         "--without=cancellation",
         "--faults=io-error=1",
+        "--faults=crash=1",
     ]) {
         project.delay(&["test", test, flag, "--samples", "60", "--deny", "flavor,requests,slow-tasks"]).ends_with(100);
         let trace = Project::trace("edited", &format!("edited__pinned__{test}"));
