@@ -438,11 +438,11 @@ pub(crate) mod tests {
     fn a_smaller_form_of_a_finding_replaces_the_first_and_no_flood_is_kept() {
         let mut events =
             vec![finding("two leaders", "9 events"), finding("lost", "5 events"), finding("two leaders", "3 events")];
-        events.extend((0..1_000).map(|_| Event::Warning { text: "w".to_owned() }));
+        events.extend((0..1_000).map(|nth| Event::Warning { text: (nth / 2).to_string() }));
         let story = run(events, End::Success).story;
         let reports: Vec<_> = story.findings.iter().map(|finding| finding.report.texts().concat()).collect();
         assert_eq!(reports, ["3 events", "5 events"]);
-        assert_eq!(story.warnings.len(), KEPT_MAX);
+        assert_eq!(story.warnings, Vec::from_iter((0..KEPT_MAX).map(|nth| nth.to_string())));
     }
 
     #[test]
