@@ -318,7 +318,7 @@ pub(crate) struct PinArgs {
     /// Move the pin to this test, after you have renamed the test.
     #[arg(long, value_name = "TEST", conflicts_with_all = ["update", "prune", "check"])]
     pub(crate) to: Option<String>,
-    /// Rewrite the pins that have changed or are from an earlier release, except those of fixed bugs.
+    /// Rewrite the changed pins and those of earlier releases, except those of fixed bugs.
     #[arg(long, group = "action")]
     pub(crate) update: bool,
     /// Delete stale pins, which their test can no longer follow.

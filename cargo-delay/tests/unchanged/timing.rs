@@ -636,3 +636,9 @@ mod working {
         assert!(std::collections::HashSet::<_>::from_iter(THREADS.lock().unwrap().clone()).len() < 300);
     }
 }
+
+/// On one thread the task always runs before the timer fires.
+#[tokio::test]
+async fn awaits_a_task() {
+    tokio::time::timeout(std::time::Duration::from_secs(1), tokio::spawn(async {})).await.unwrap().unwrap();
+}

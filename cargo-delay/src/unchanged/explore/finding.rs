@@ -282,6 +282,8 @@ impl Session {
         }
         let denial = if found.risks.is_subset(&self.job.policy.denied) {
             "It fails the run because it is denied.".to_owned()
+        } else if found.fails_test(&self.job.policy.denied) {
+            "It fails the run because `--time real` lets a task miss any timeout.".to_owned()
         } else {
             format!("`--strict` or `--deny {kinds}` makes it fail the run.")
         };

@@ -26,6 +26,7 @@ fn a_slow_task_is_a_risk_with_its_least_lateness() {
     for off in ["--without slow-tasks", "--time ordered"] {
         explore(&TIMED, &format!("thirty {off}")).ends_with(0).does_not_say("RISK");
     }
+    explore(&TIMED, "awaits_a_task --time real").ends_with(100).says(&["risk `flavor`", "because `--time real`"]);
     let trace = Project::trace("timed", "timed__timing__slow__a_lost_wake_up_within_a_guard");
     TIMED.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded"]);
     assert!(TIMED.delay_alone(&["show", trace.to_str().unwrap(), "--format", "text"]).stdout.contains(" 1 delay"));

@@ -53,7 +53,7 @@ impl Survey {
 
     /// Keeps a finding that is a risk, and stops the exploration at any other.
     pub(crate) fn keep(&mut self, driver: &mut Driver, mut finding: Finding) -> Result<(), Stop> {
-        if finding.risks.is_subset(&self.denied) {
+        if finding.fails_test(&self.denied) {
             return Err(Stop::Failed(Box::new(finding)));
         }
         let name = driver.name(finding.principal_risk(), &finding.schedule, &finding.execution)?;

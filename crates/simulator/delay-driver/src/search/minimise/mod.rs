@@ -11,7 +11,7 @@ use crate::{
     search::{find_execution, strategies::Sampler},
 };
 use delay_formats::shrink::remove_unneeded;
-use delay_sim::wire::{Branch, Deviation, End, Explorer, Fact, LATENESS, Pace, Schedule, Switch, delay};
+use delay_sim::wire::{Branch, Deviation, Effect, End, Explorer, Fact, LATENESS, Pace, Schedule, Switch, Taken, delay};
 use std::{collections::BTreeSet, rc::Rc, time::Duration};
 
 /// The maximum number of schedules in one search for a simpler schedule with the same failure.
@@ -64,6 +64,18 @@ impl Finding {
             is_pinned: false,
             is_accepted: false,
         }
+    }
+
+    /// Whether the failure comes from a timeout that only `--time real` lets a task miss. That flag makes such a failure fail the
+    /// test, even if only a runtime with several threads can fire the timer while the task waits.
+    pub fn needs_real_time(&self) -> bool {
+        let is_past_timer = |it: &Taken| it.effect == Effect::Delay && it.deviation.alternative == delay::PAST_TIMER;
+        self.schedule.settings.has(Switch::RealTime) && self.execution.taken.iter().any(is_past_timer)
+    }
+
+    /// Whether the finding fails the test, because all the risks that it needs are `denied`, or were asked for.
+    pub fn fails_test(&self, denied: &BTreeSet<Risk>) -> bool {
+        self.risks.iter().all(|risk| denied.contains(risk) || *risk == Risk::Flavor && self.needs_real_time())
     }
 
     /// The failure of a pin's schedule.
