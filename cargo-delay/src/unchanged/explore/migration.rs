@@ -20,7 +20,7 @@ const REQUEST_NAMES: u32 = 5;
 /// The first revision that simulates the workspace's executables.
 const PROGRAMS: u32 = 7;
 
-/// A trace, and its incident in the terms of the present simulator.
+/// A loaded trace, with the delays, faults and settings that repeat it in the present simulator.
 pub(super) struct Saved {
     pub(super) trace: Trace,
     pub(super) incident: Incident,

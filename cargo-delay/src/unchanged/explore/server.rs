@@ -151,7 +151,7 @@ impl Server {
             }
             match need.map(|need| self.grant(need, &mut execution)).transpose()?.flatten() {
                 Some(Restart::Schedule) => self.gateway.learn(&execution)?,
-                // The execution may have left half of its work on a server.
+                // The execution was stopped halfway, so reset the real servers that it has used.
                 Some(_) => self.prepare_servers(true)?,
                 None => return Ok(self.gateway.finish(&execution).map(|()| execution)?),
             }

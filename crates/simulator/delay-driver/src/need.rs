@@ -12,10 +12,10 @@ use delay_sim::{
 };
 use std::{io, path::PathBuf};
 
-/// Something without which a test cannot go on.
+/// Something that the command has to provide before the exploration of a test can go on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Need {
-    /// A named server that is not open yet.
+    /// The test connects for the first time to a server that `--server` or the settings file allows.
     Server(Address),
     /// A port of a named host has refused the connection, and the test is to see that refusal.
     ClosedPort(Address),
@@ -25,11 +25,11 @@ pub enum Need {
     PrivateCopy(Wanted),
     /// The private view is useless, because it could not be reset.
     NoView,
-    /// A directory in which a real child may make real changes.
+    /// A real child process has to write to this directory, such as the target directory, outside the private view.
     RealDirectory(PathBuf),
     /// A real child would start the executable at this path, where only the view has the present build.
     BuildPaths(PathBuf),
-    /// Child processes that are all real. The text says why.
+    /// The workspace's binaries have to run as real processes instead of in the simulator. The text says why.
     RealChildren(String),
     /// The workload of a `crash_test` shares a thread with the rest of the test, so a crash cannot stop it.
     DeferredCrash,
@@ -75,7 +75,7 @@ pub enum Restart {
     Round,
 }
 
-/// One row of the table.
+/// What the command does about one kind of need.
 #[derive(Debug)]
 pub struct Row {
     pub grant: Grant,
@@ -152,7 +152,7 @@ impl Need {
 /// Why no further schedule can run.
 #[derive(Debug)]
 pub enum Halt {
-    /// More than the schedule has to start again.
+    /// The test has a need that cannot be granted in the middle of a search, so its exploration has to begin again.
     Needs(Need),
     Error(io::Error),
 }

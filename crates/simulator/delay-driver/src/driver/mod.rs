@@ -104,7 +104,7 @@ pub struct Driver<R: ?Sized = dyn Runner> {
     /// Set once a passing schedule has done something else when it was run again.
     pub divergence: Option<Divergence>,
     pub outside: Outside,
-    /// The needs for which the exploration has begun anew.
+    /// What earlier attempts at this test have asked for, such as real child processes. This attempt has all of it from the start.
     pub granted: Vec<Need>,
     /// The `sometimes!` conditions that are written in the test, or that any execution has evaluated.
     pub conditions: Conditions,

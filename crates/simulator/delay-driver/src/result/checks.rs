@@ -197,7 +197,7 @@ impl Account<'_> {
     /// Says that child processes were not explored, and why.
     fn real_children(self) -> Option<String> {
         let Survey { first, requested, .. } = self.survey;
-        // The note on that need gives the reason instead.
+        // If the test has fallen back on real child processes, a separate note says why.
         let is_granted = self.driver.granted.iter().any(|need| matches!(need, Need::RealChildren(_)));
         let reasons: Vec<_> = first.values(Fact::HasChildren).filter(|_| !is_granted).take(REASONS_MAX).collect();
         let memory = if requested.checks_memory() { ", nor was their memory checked" } else { "" };

@@ -50,7 +50,7 @@ impl Resolver<'_> {
         }
     }
 
-    /// Whether the schedule lets the look-up of `host` fail.
+    /// Whether the schedule injects a fault here, so that resolving the name of `host` fails.
     fn lookup_fails(&mut self, host: usize) -> bool {
         Faults::of(self.sim).inject_before(Call::Lookup(host)).is_some()
             || self.sim.scheduler.budgets.may_deviate_with(Fault::Drop) && {

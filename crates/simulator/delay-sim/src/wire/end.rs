@@ -28,7 +28,8 @@ named! {
         PortIsTaken = "port-is-taken",
         /// An allowed address has refused the connection. The text is that address.
         ServerRefuses = "server-refuses",
-        /// A named server takes no connection for another reason. The text is the address and the error.
+        /// Connecting to a server that the user has named fails with an error other than a refusal. The text is the address
+        /// and the error.
         ServerIsDown = "server-is-down",
         /// A real child needs a directory to be [released](crate::places). The text is that directory, from
         /// [`encode_path`](crate::places::encode_path).

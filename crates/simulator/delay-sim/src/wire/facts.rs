@@ -140,9 +140,9 @@ facts! {
     ProbeCutsWork = "probe-cuts-work",
     /// The scope of each timer that has fired.
     Fired: Vec<u64> = "fired",
-    /// The user's code has polled one of tokio's resources with a limited cooperative budget.
+    /// The user's code has awaited something, such as a channel, at which tokio can force a busy task to yield.
     UsesBudget = "uses-budget",
-    /// A task was made to use up that budget.
+    /// The schedule has forced such a yield, by using up the cooperative budget of a task.
     Yields = "yields",
     /// If the test fails, it has not waited for work that the schedule holds back for longer than a test has to expect.
     DoesNotWait = "does-not-wait",

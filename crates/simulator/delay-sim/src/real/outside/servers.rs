@@ -86,7 +86,7 @@ impl RealServers {
         self.links[connection].is_watched && is_known && !activity.is_restless && !self.has_hidden_work
     }
 
-    /// Moves the bytes that the real sockets can take or give. Returns whether there were any.
+    /// Relays bytes between the simulated and the real sockets, without blocking. Returns whether any have moved.
     pub(super) fn exchange(
         &mut self,
         scheduler: &mut Scheduler,
