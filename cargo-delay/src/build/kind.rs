@@ -66,9 +66,18 @@ impl BuildKind {
 
     /// Runs a `build` of this kind. Cargo shows no progress without a terminal, so a line now and then says that the build goes on.
     pub(crate) fn with_heartbeat<T>(self, output: &OutputArgs, build: impl FnOnce() -> T) -> T {
-        let is_shown = !output.quiet && !stderr().is_terminal();
-        let kind = self.name();
-        let say = |seconds| eprintln!("    Building: compiling the tests for delay ({kind} build), {seconds} s so far");
+        self.with_lines(!output.quiet && !stderr().is_terminal(), build)
+    }
+
+    /// The same, with lines only if they are wanted.
+    pub(crate) fn with_lines<T>(self, is_shown: bool, build: impl FnOnce() -> T) -> T {
+        let work = match self {
+            Self::Provisional | Self::Ordinary => "compiling your tests with delay's hooks",
+            Self::Optimised => "compiling your tests and delay with optimisation",
+            Self::Fast => "compiling your tests with optimisation, for random incidents",
+            Self::Memory => "compiling your tests with checks of memory accesses",
+        };
+        let say = |seconds| eprintln!("    Building: {work}, {seconds} s so far");
         every(if is_shown { HEARTBEAT } else { Duration::MAX }, |time| say(time.as_secs()), build)
     }
 }

@@ -6,6 +6,7 @@
 
 pub(crate) mod attach;
 pub(crate) mod cargo;
+mod faults;
 pub(crate) mod named_server;
 pub(crate) mod partition;
 #[cfg(test)]

@@ -9,17 +9,20 @@ use delay_formats::{
     protocol::{INCONCLUSIVE, JOBS_MAX, Overrides, Shard},
     settings::{Algorithm, Fingerprints, Reduction},
 };
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 /// The built-in explorers. Their crate holds the compiled searches, so a test compares the lists instead.
 const EXPLORERS: [&str; 5] = ["rtc", "rr", "prr", "ordered", "rtc-recv"];
+
+/// The heading of the flags that apply to the searches of both engines.
+pub(super) const SEARCH: &str = "Search options (override attributes and DELAY_* variables)";
 
 /// The heading of the flags that the book lists on its page for research.
 pub(super) const RESEARCH: &str = "Options for research";
 
 /// Settings that win over the tests' own.
 #[derive(Debug, Clone, Default, Args)]
-#[command(next_help_heading = "Search options (override attributes and DELAY_* variables)")]
+#[command(next_help_heading = SEARCH)]
 pub(crate) struct SearchArgs {
     /// The scheduler that sets the default order of tasks.
     ///
@@ -115,7 +118,6 @@ impl SearchArgs {
             max_cache: *max_cache,
             max_memory: *max_memory,
             processes: None,
-            time_factor: None,
             fingerprints: *fingerprints,
             max_steps: *max_steps,
             jobs: *jobs,
@@ -124,6 +126,8 @@ impl SearchArgs {
             checkpoint_every_ms: *checkpoint_every,
             resume: resume.then_some(true),
             inconclusive: inconclusive.clone(),
+            // The flag has kinds of both engines, so `UnchangedArgs` parses it.
+            faults: BTreeMap::new(),
             // The settings file can give each test another level.
             beyond_bound: None,
             accepted_findings: Vec::new(),

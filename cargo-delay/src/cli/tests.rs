@@ -75,7 +75,7 @@ fn overrides_reach_the_request() {
         resume: Some(true),
         inconclusive: Some("deny".to_owned()),
         beyond_bound: None,
-        time_factor: None,
+        faults: [].into(),
         accepted_findings: Vec::new(),
     };
     assert_eq!(test_args(&words).search.overrides(), expected);

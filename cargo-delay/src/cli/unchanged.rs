@@ -1,10 +1,13 @@
 //! The options of `cargo delay test` for unchanged tests.
 
-use crate::cli::named_server::{AddressParser, ServerAddress};
+use crate::cli::{
+    faults::{self, FaultBudget},
+    named_server::{AddressParser, ServerAddress},
+    search::SEARCH,
+};
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use delay_driver::risk::Risk;
 use delay_formats::{numbers::parse_milliseconds, protocol::BEYOND_BOUND_RISK};
-use delay_sim::wire::{Fault, parse_fault};
 use serde::Deserialize;
 use std::{collections::BTreeSet, slice, sync::LazyLock};
 
@@ -37,10 +40,12 @@ pub(crate) struct UnchangedArgs {
     /// When timers may fire. This replaces the searches for the risks slow-tasks and cancellation.
     #[arg(long, value_enum)]
     pub(crate) time: Option<Time>,
-    /// Allow this many faults in one schedule, such as drop=1,crash=1. The other kinds are duplicate, partition,
-    /// partial-partition, pause, io-error and kill.
-    #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = parse_fault)]
-    pub(crate) faults: Vec<(Fault, u32)>,
+    /// Allow this many faults in one schedule, such as drop=1,crash=1. A delay test keeps a larger number of its own.
+    ///
+    /// All tests also have duplicate, partition and partial-partition. Only delay tests have restart, reorder and delay, and only
+    /// unchanged tests have pause, io-error and kill. In a delay test, a node that crashes stays down unless you allow a restart.
+    #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = faults::parse, help_heading = SEARCH)]
+    pub(crate) faults: Vec<FaultBudget>,
     /// The time that all tests share, after the build [default: 5m; with --budget, --samples or --race-requests, no limit].
     ///
     /// Each test first gets up to 2m of its share for its baseline, and at least one schedule. The tests that need more divide the remaining

@@ -72,7 +72,13 @@ impl OptimisedBuild for BackgroundBuild<'_> {
     }
 
     fn finish(mut self) -> Result<Vec<Test>, Error> {
-        BuildKind::Optimised.with_heartbeat(self.output, || {
+        if !self.output.quiet && !self.has_ended() {
+            eprintln!(
+                "     Waiting for the optimised build, which takes a minute or two; the remaining tests then start again"
+            );
+        }
+        // This cargo is silent, so a terminal needs the lines too.
+        BuildKind::Optimised.with_lines(!self.output.quiet, || {
             while !self.has_ended() && self.interrupt.wish() == Wish::GoOn {
                 thread::sleep(POLL);
             }

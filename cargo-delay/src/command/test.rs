@@ -47,7 +47,10 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     // An invalid variable is an error only for the tests that use it, and those tests report it.
     let variable =
         |name: &str| workspace.config.variable(name)?.into_string().ok().filter(|text| Overrides::is_valid(name, text));
-    let settings = &search.overrides().or_variables(variable).map_err(|error| Error::Usage(error.to_string()))?;
+    let faults = unchanged.faults.iter().filter_map(|it| Some((it.model?.name().to_owned(), it.most))).collect();
+    let settings = &Overrides { faults, ..search.overrides() }
+        .or_variables(variable)
+        .map_err(|error| Error::Usage(error.to_string()))?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
     if cargo.unchanged {
         UnchangedArgs::refuse_exhaustive_options(arguments)?;

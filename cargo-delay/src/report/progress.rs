@@ -96,11 +96,11 @@ pub(crate) fn line(tests: &[Test], running: &BTreeMap<usize, Option<Position>>, 
     let test = &tests[*index];
     let mut parts = Vec::new();
     if let Some(Position { progress: Progress { executions, states, delays, elapsed_ms, .. }, budget_ms }) = *progress {
-        parts.push(format!("bound {delays}"));
         parts.push(match budget_ms.filter(|it| *it > elapsed_ms) {
-            Some(budget) => format!("{} left", time(budget - elapsed_ms)),
-            None => format!("{} so far", time(elapsed_ms)),
+            Some(budget) => format!("searching, {} left", time(budget - elapsed_ms)),
+            None => format!("searching for {} so far", time(elapsed_ms)),
         });
+        parts.extend((delays > 0).then(|| format!("at {}", count(delays.into(), "delay"))));
         parts.push(if states > 0 { count(states, "state") } else { count(executions, "execution") });
     }
     parts.push(format!("{}/{} {}", summary.run() + 1, summary.meant, test.record.path));
@@ -137,16 +137,16 @@ mod tests {
     }
 
     #[test]
-    fn the_line_begins_with_the_bound_and_the_time_left() {
+    fn the_line_says_what_goes_on_and_for_how_long() {
         let tests = [test("ex::ring", "elects", false), test("ex", "votes", false)];
         let progress =
             Progress { executions: 1_234_567, steps: 999, states: 1_000, frontier: 12, delays: 2, elapsed_ms: 5 };
         let summary = Summary { meant: 5, passed: 3, ..Summary::default() };
         let with = |budget_ms| line(&tests, &[(0, Some(Position { progress, budget_ms })), (1, None)].into(), &summary);
-        assert_eq!(with(Some(10_000)), "bound 2, 10s left, 1,000 states, 4/5 elects, 1 more");
+        assert_eq!(with(Some(10_000)), "searching, 10s left, at 2 delays, 1,000 states, 4/5 elects, 1 more");
         assert!([Some(1), None].map(with).iter().all(|line| line.contains("s so far")));
         for (budget, left) in [(65_000, "1m05s"), (7_260_000, "2h01m")] {
-            assert!(with(Some(budget)).starts_with(&format!("bound 2, {left} left")));
+            assert!(with(Some(budget)).starts_with(&format!("searching, {left} left")));
         }
     }
 

@@ -100,7 +100,7 @@ impl<W: Write> Terminal<W> {
         if self.verbosity == Verbosity::Quiet {
             return Ok(());
         }
-        let text = "the search in the background; this can take minutes, and the tests go on meanwhile";
+        let text = "the search for tests that need more time; later runs keep this build";
         writeln!(self.out, "{} {text}", label("Optimising", GOOD))
     }
 

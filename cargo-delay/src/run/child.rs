@@ -81,8 +81,9 @@ pub(super) fn execute(
             break (status, None);
         }
         let excess = Excess::of(&story, &mut family);
-        is_cut_off =
-            stop.since.is_none() && story.findings.is_empty() && provisional.is_some_and(Provisional::is_superseded);
+        is_cut_off = stop.since.is_none()
+            && story.findings.is_empty()
+            && provisional.is_some_and(|it| it.postpones(started.elapsed()));
         if excess.is_some() || is_cut_off {
             family.kill();
             break (child.kill().and_then(|()| child.wait()).map_err(failed)?, excess);

@@ -49,11 +49,16 @@ pub(crate) struct Plan<'a> {
     pub(crate) provisional: Option<&'a Provisional>,
 }
 
+/// How long a test of the provisional build runs once the run has to wait for the optimised build anyway.
+const BRIEF_TURN: Duration = Duration::from_secs(3);
+
 /// The progress of the optimised build, as the tests of the provisional build need to know it.
 #[derive(Debug, Default)]
 pub(crate) struct Provisional {
     /// The optimised build has started, so further tests leave it half of their cores.
     is_building: AtomicBool,
+    /// A test was postponed, so the run will wait for the optimised build.
+    must_wait: AtomicBool,
     /// The optimised build has ended. No further test starts, and the running tests are postponed unless they have a finding.
     is_superseded: AtomicBool,
 }
@@ -61,6 +66,11 @@ pub(crate) struct Provisional {
 impl Provisional {
     fn is_superseded(&self) -> bool {
         self.is_superseded.load(Ordering::Relaxed)
+    }
+
+    /// Whether a test that has run for this long without a finding is postponed now.
+    fn postpones(&self, elapsed: Duration) -> bool {
+        self.is_superseded() || self.must_wait.load(Ordering::Relaxed) && elapsed >= BRIEF_TURN
     }
 }
 

@@ -426,7 +426,7 @@ pub(crate) mod tests {
             }
             story.broken.unwrap_or_default()
         };
-        let started = r#"{"seq":0,"type":"started","version":10,"test":"t","file":"f","line":1}"#;
+        let started = r#"{"seq":0,"type":"started","version":11,"test":"t","file":"f","line":1}"#;
         let warning = r#"{"seq":2,"type":"warning","text":"w"}"#;
         assert_eq!(broken(&[started, warning]), "event 1 of the test is missing: 2 came instead");
         assert!(broken(&[started, "oops"]).starts_with("an event of the test is malformed"));

@@ -1,14 +1,13 @@
 //! Runs delay tests in a build that is not optimised, while the optimised build is made in the background.
 //!
-//! Each test first gets its budget. A test that runs out of time without a finding is postponed (`restarts.rs`), and searches again
-//! with a larger budget for as long as the build takes. The tests that have no result by then run in the optimised build, with their
-//! usual budget.
+//! A test that runs out of time without a finding is postponed (`restarts.rs`), and gets its budget again in the optimised build.
+//! From then on the run waits for that build, which further searches would slow down. So the remaining tests get only a brief turn,
+//! in which a small test ends and an easy bug shows.
 //!
 //! Invariant: a run that ends earlier, for example at a failure, does not wait for the optimised build.
 
 use super::{Plan, Provisional, RunEvent, interrupt::Wish, restarts::Restarts};
 use crate::{exit::error::Error, suite::discover::Test};
-use delay_formats::protocol::Overrides;
 use std::{
     ops::ControlFlow,
     sync::atomic::Ordering,
@@ -26,9 +25,6 @@ const BUILD_TIME: Duration = Duration::from_mins(1);
 pub(crate) fn patience(earlier: Duration) -> Duration {
     BUILD_TIME.saturating_sub(earlier).max(LONG_TEST)
 }
-
-/// The budget of a postponed test is multiplied by this number, to make up for the slower engine.
-const TIME_FACTOR: u32 = 16;
 
 /// The optimised build of the tests. Dropping it cancels the build.
 pub(crate) trait OptimisedBuild {
@@ -50,29 +46,26 @@ pub(crate) fn run(
     let mut restarts = Restarts::new(plan, first)?;
     let (state, began) = (&Provisional::default(), Instant::now());
     let mut last_result = began;
-    for time_factor in [None, Some(TIME_FACTOR)] {
-        let overrides = Overrides { time_factor, ..plan.overrides.clone() };
-        let provisional = Plan { overrides, provisional: Some(state), ..plan.with(plan.tests) };
-        let flow = restarts.round(&provisional, |event| {
-            if matches!(event, RunEvent::Ended(..)) {
-                last_result = Instant::now();
-            }
-            let is_slow = last_result.elapsed() >= LONG_TEST || began.elapsed() >= patience;
-            let is_due = is_slow || matches!(event, RunEvent::Postponed(_));
-            tell(event)?;
-            if state.is_building.load(Ordering::Relaxed) {
-                state.is_superseded.store(build.has_ended(), Ordering::Relaxed);
-            } else if is_due && plan.interrupt.wish() == Wish::GoOn {
-                state.is_building.store(true, Ordering::Relaxed);
-                tell(RunEvent::Optimising)?;
-                build.start()?;
-            }
-            Ok(())
-        })?;
-        if flow.is_break() || restarts.entries.is_empty() {
-            drop(build);
-            return restarts.end(plan, tell).map(|()| flow);
+    let flow = restarts.round(&Plan { provisional: Some(state), ..plan.with(plan.tests) }, |event| {
+        match event {
+            RunEvent::Ended(..) => last_result = Instant::now(),
+            RunEvent::Postponed(_) => state.must_wait.store(true, Ordering::Relaxed),
+            _ => {}
         }
+        let is_slow = last_result.elapsed() >= LONG_TEST || began.elapsed() >= patience;
+        tell(event)?;
+        if state.is_building.load(Ordering::Relaxed) {
+            state.is_superseded.store(build.has_ended(), Ordering::Relaxed);
+        } else if (is_slow || state.must_wait.load(Ordering::Relaxed)) && plan.interrupt.wish() == Wish::GoOn {
+            state.is_building.store(true, Ordering::Relaxed);
+            tell(RunEvent::Optimising)?;
+            build.start()?;
+        }
+        Ok(())
+    })?;
+    if flow.is_break() || restarts.entries.is_empty() {
+        drop(build);
+        return restarts.end(plan, tell).map(|()| flow);
     }
     let flow = restarts.rebuild(|| build.finish(), &mut tell).and_then(|_| restarts.round(plan, &mut tell));
     restarts.end(plan, tell).and(flow)
@@ -88,7 +81,7 @@ mod tests {
         outcome::Status,
         tests::{FINISHED, STARTED, agreeing, script},
     };
-    use delay_formats::protocol::Command;
+    use delay_formats::protocol::{Command, Overrides};
 
     const NEVER: Duration = Duration::from_hours(1);
 
@@ -165,21 +158,15 @@ mod tests {
     }
 
     #[test]
-    fn a_later_test_gets_its_budget_and_its_failure_ends_the_wait() {
+    fn the_failure_of_a_later_test_ends_the_wait() {
         let events = events(&[&runs_out_of_time(), "exit 1"], NEVER, false);
         assert_eq!(events, "Started(0) Postponed(0) Optimising Started(1) Fail(1) Open(0)");
     }
 
     #[test]
-    fn a_postponed_test_searches_for_longer_during_the_build() {
-        let body = format!("grep -q time_factor \"$CARGO_DELAY_REQUEST\" && exit 1; {}", runs_out_of_time());
-        assert_eq!(events(&[&body], NEVER, false), "Started(0) Postponed(0) Optimising Fail(0)");
-    }
-
-    #[test]
-    fn a_test_that_runs_out_of_time_twice_waits_for_the_build() {
-        let events = events(&[&runs_out_of_time()], NEVER, false);
-        assert_eq!(events, "Started(0) Postponed(0) Optimising Postponed(0) Rebuilding Pass(0)");
+    fn a_postponed_test_waits_for_the_build_and_a_later_test_gets_only_a_brief_turn() {
+        let events = events(&[&runs_out_of_time(), "exec sleep 1000"], NEVER, false);
+        assert_eq!(events, "Started(0) Postponed(0) Optimising Started(1) Postponed(1) Rebuilding Pass(0) Pass(1)");
     }
 
     #[test]

@@ -53,7 +53,7 @@ impl Restarts {
             let event = match event {
                 RunEvent::Started(at) if mem::replace(&mut entries[at].is_started, true) => RunEvent::Quiet,
                 RunEvent::Ended(at, run) if run.story.is_postponed => {
-                    // A test that was killed because the optimised build is ready has no result to keep.
+                    // A test that was killed in favour of the optimised build has no result to keep.
                     entries[at].postponed =
                         Some(run).filter(|run| run.story.finished.is_some()).or(entries[at].postponed.take());
                     RunEvent::Postponed(at)

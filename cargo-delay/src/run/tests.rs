@@ -11,7 +11,7 @@ use crate::suite::discover::{Test, tests::test};
 use delay_formats::protocol::{Command as Request, Overrides};
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, sync::Arc};
 
-pub(crate) const STARTED: &str = r#"{"seq":0,"type":"started","version":10,"test":"t","file":"f","line":1}"#;
+pub(crate) const STARTED: &str = r#"{"seq":0,"type":"started","version":11,"test":"t","file":"f","line":1}"#;
 pub(crate) const FINISHED: &str = r#"{"seq":1,"type":"finished","verdict":"passed","coverage":"all","executions":1,"steps":2,"states":3,"elapsed_ms":4}"#;
 
 /// A test whose process is the shell script `body`, in `directory`.
@@ -58,7 +58,7 @@ fn a_test_gets_its_request_and_is_judged_by_its_events() {
     assert_eq!(good.status(), Status::Passed);
     let place = directory.path().canonicalize().unwrap();
     let printed = format!(
-        "{{\"version\":10,\"command\":\"test\",\"overrides\":{{}}}}--exact good --nocapture\n{}\n",
+        "{{\"version\":11,\"command\":\"test\",\"overrides\":{{}}}}--exact good --nocapture\n{}\n",
         place.display()
     );
     assert_eq!(good.output, printed);

@@ -76,10 +76,11 @@ impl UnchangedArgs {
             switches.extend(Risk::switches(Risk::MEMORY));
         }
         let from_file = entries.iter().find_map(|entry| entry.faults.as_ref()).map_or(&[][..], |faults| &faults.0);
-        let has_no_flag = |(fault, _): &&(Fault, u32)| self.faults.iter().all(|(flagged, _)| flagged != fault);
+        let flagged: Vec<_> = self.faults.iter().filter_map(|it| Some((it.unchanged?, it.most))).collect();
+        let has_no_flag = |(fault, _): &&(Fault, u32)| flagged.iter().all(|(other, _)| other != fault);
         let all = Settings {
             real_binaries: entries.iter().flat_map(|entry| entry.real_binaries.clone()).collect(),
-            ..Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&self.faults).copied().collect())
+            ..Settings::new(switches, from_file.iter().filter(has_no_flag).chain(&flagged).copied().collect())
         };
         Policy {
             settings: Risk::excluded(&without, &all),
@@ -145,7 +146,7 @@ impl UnchangedArgs {
             ("--check-memory", *check_memory),
             ("--flavor", flavor.is_some()),
             ("--time", time.is_some()),
-            ("--faults", !faults.is_empty()),
+            ("a fault of the kind pause, io-error or kill", faults.iter().any(|it| it.model.is_none())),
             ("--run-budget", run_budget.is_some()),
             ("--server", !servers.addresses.is_empty()),
         ];
@@ -158,7 +159,9 @@ impl UnchangedArgs {
     }
 
     /// Refuses the options of delay tests in a run with only unchanged tests, which would ignore them.
-    pub(crate) fn refuse_exhaustive_options(TestArgs { search, runner, .. }: &TestArgs) -> Result<(), Error> {
+    pub(crate) fn refuse_exhaustive_options(
+        TestArgs { search, runner, unchanged, .. }: &TestArgs,
+    ) -> Result<(), Error> {
         let options = [
             ("--mode", search.mode.is_some_and(|mode| mode != Algorithm::Ss)),
             ("--explorer rtc-recv", search.explorer.as_ref().is_some_and(|name| name.parse::<Explorer>().is_err())),
@@ -168,6 +171,7 @@ impl UnchangedArgs {
             ("--fingerprints", search.fingerprints.is_some()),
             ("--checkpoint", search.checkpoint.is_some()),
             ("--reach", runner.reach),
+            ("a fault of the kind restart, reorder or delay", unchanged.faults.iter().any(|it| it.unchanged.is_none())),
         ];
         let Some((name, _)) = options.into_iter().find(|(_, is_given)| *is_given) else {
             return Ok(());

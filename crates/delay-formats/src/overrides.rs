@@ -7,7 +7,7 @@ use crate::{
     settings::{Algorithm, ConfigError, Fingerprints, Reduction, Shard, either, shard},
 };
 use serde::{Deserialize, Serialize};
-use std::{env, ops::RangeInclusive};
+use std::{collections::BTreeMap, env, ops::RangeInclusive};
 
 /// The words for what an inconclusive search leads to.
 pub const INCONCLUSIVE: [&str; 3] = ["allow", "warn", "deny"];
@@ -30,9 +30,9 @@ macro_rules! settings {
             /// How many test processes run side by side, and so share `max_memory`.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub processes: Option<u32>,
-            /// A delay test gets so many times its budget, to make up for a build that is not optimised.
-            #[serde(skip_serializing_if = "Option::is_none")]
-            pub time_factor: Option<u32>,
+            /// A delay test allows at least so many faults of each kind. The keys are the names of the attribute.
+            #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+            pub faults: BTreeMap<String, u32>,
             /// The names of the findings that the search passes over.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub accepted_findings: Vec<String>,

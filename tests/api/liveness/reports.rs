@@ -132,5 +132,5 @@ fn the_default_schedule_is_tried_if_no_nearer_one_ends_well() {
             }
         }
     });
-    assert!(text.contains("goes differently here: main chooses 1 of 2"), "{text}");
+    assert!(text.contains("in step 1; otherwise the test passes here: main chooses 1 of 2"), "{text}");
 }

@@ -46,7 +46,7 @@ fn a_long_stall_is_found_by_the_baseline_and_leads_the_report() {
     assert_eq!(report.coverage.probed, 1, "the baseline finds it");
     let lead = text.split("\nschedule:").next().unwrap_or_default();
     assert!(lead.contains("stall in step 2: leader stands still for 3s after tests/"), "{text}");
-    assert!(lead.contains("1 deviation from") && lead.contains(", until step 32"), "{text}");
+    assert!(text.contains("1 deviation from") && lead.contains(", until step 32"), "{text}");
 }
 
 #[test]

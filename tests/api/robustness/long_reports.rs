@@ -54,7 +54,7 @@ fn a_sampled_failure_keeps_only_its_fault_and_shows_who_waits() {
         let failure = checker.faults(Faults::NONE.drop(1)).check(lost_answer).failure.expect("it fails");
         let text = text(&failure);
         assert_eq!(failure.trace.schedule.len(), 1, "{text}");
-        assert!(text.contains("\n1 deviation from the default schedule:\n  fault in step "), "{text}");
+        assert!(text.contains("the default one:\n  fault in step ") && text.contains("1 deviation from"), "{text}");
         let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
             words.contains("client has waited since step ") && words.contains("a timer that is due at 60."),
@@ -77,7 +77,7 @@ fn no_step_is_blamed_if_the_other_schedule_only_fails_later() {
         });
         let text = text(&report.failure.expect("it fails"));
         assert!(text.contains("at once"), "{text}");
-        assert_eq!(text.contains("goes differently"), is_blamed, "{text}");
+        assert_eq!(text.contains("; otherwise"), is_blamed, "{text}");
     }
 }
 
@@ -103,5 +103,5 @@ fn no_step_is_blamed_if_the_other_schedule_hangs() {
         sync::Notify::new().notified().await;
     });
     let text = text(&report.failure.expect("it fails"));
-    assert!(text.contains("at once") && !text.contains("goes differently"), "{text}");
+    assert!(text.contains("at once") && !text.contains("; otherwise"), "{text}");
 }

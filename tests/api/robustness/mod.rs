@@ -7,6 +7,7 @@ mod causes;
 mod edited;
 mod endless;
 mod ends;
+mod explanations;
 #[cfg(target_os = "linux")]
 mod limits;
 mod long_reports;

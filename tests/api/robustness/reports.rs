@@ -48,7 +48,7 @@ fn a_race_is_explained_by_its_one_decision() {
     let texts = [
         "main spawns vote()#2 (main.2) HERE\n",
         "-- 1 delay: now vote()#2 (needed: passes without)\n> 1 vote()#2 sends 2 to mpsc@HERE HERE\n1 vote()#2 ends\n",
-        "why: the test passes if step 1 goes differently\nhere: vote()#2 sends 2 to mpsc@HERE, at HERE\ninstead: vote() sends 1",
+        "why: vote() lets others go first in step 1; otherwise the test passes\nhere: vote()#2 sends 2 to mpsc@HERE, at HERE\ninstead: vote() sends 1",
     ];
     assert_says(&report(checker, race), &texts);
     let mut without = checker.check(race).failure.unwrap().trace;
@@ -155,7 +155,7 @@ fn no_pass_is_claimed_without_one() {
     });
     assert_says(
         &endless,
-        &["(needed: no failure in 50 steps without)", "the test runs 50 steps without failing if step 1"],
+        &["(needed: no failure in 50 steps without)", "in step 1; otherwise the test runs 50 steps without failing"],
     );
 }
 

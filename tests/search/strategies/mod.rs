@@ -5,6 +5,7 @@ mod conditions;
 mod hangs;
 mod incidents;
 mod one_fault;
+mod outages;
 mod stages;
 mod streams;
 mod turns;

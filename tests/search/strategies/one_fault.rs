@@ -4,7 +4,7 @@
 //! particular heartbeat, so the fault has to come in one short window. The brute force skips nothing, and runs every fault at every step.
 
 use delay::{
-    Checker, Faults, Mode, Report, Stop,
+    BeyondBound, Checker, Faults, Mode, Report, Stop,
     net::{Delivery, Network},
     node::Node,
     select,
@@ -18,7 +18,11 @@ use delay_explorers::{
         strategies::{Part, Parts},
     },
 };
-use delay_formats::{coverage::Coverage, settings::Clocks, verdict::Violation};
+use delay_formats::{
+    coverage::Coverage,
+    settings::{Clocks, fault::Kind},
+    verdict::Violation,
+};
 use delay_harness::harness::Erased;
 use std::{
     collections::BTreeSet,
@@ -101,6 +105,7 @@ impl Cluster {
     }
 
     /// Runs each fault at each step before a time, and then the default order for a lease or up to a horizon. Returns whether one fails.
+    /// A partition runs a second time, in which it heals as soon as all tasks wait.
     fn brute_force(self, before: u64, horizon: Option<u64>, logs: &Logs) -> bool {
         let (make, explorer) =
             (|| self.run(logs.clone()), registry::by_name(self.explorer, 0).expect("it is built in"));
@@ -112,13 +117,23 @@ impl Cluster {
         let now = |driven: &Driven<'_, '_>| driven.live.world().state.clock.now();
         let (mut driven, mut faults) = (Driven::begin(&mut live, &explorer), Vec::new());
         while let Some(first) = driven.first().filter(|_| now(&driven) < before) {
-            let possible = driven.choices().filter(|choice| driven.live.world().fairness().fault_of(*choice).is_some());
-            faults.extend(possible.map(|fault| (driven.at.clone(), fault)));
+            for choice in driven.choices() {
+                let Some(fault) = driven.live.world().fairness().fault_of(choice) else { continue };
+                let can_heal = matches!(fault.kind, Kind::Partition | Kind::PartialPartition);
+                faults.push((driven.at.clone(), choice, false));
+                faults.extend(can_heal.then(|| (driven.at.clone(), choice, true)));
+            }
             driven.step(first);
         }
-        faults.into_iter().any(|(position, fault)| {
+        faults.into_iter().any(|(position, fault, is_short)| {
             driven.restart(&explorer);
             driven.go_to(&position).and_then(|()| driven.step(fault)).expect("the program is deterministic");
+            if is_short {
+                while let Some(first) = driven.first().filter(|_| driven.live.world().state.enabled() > 0) {
+                    driven.step(first);
+                }
+                driven.recover();
+            }
             let end = horizon.map_or(now(&driven) + self.lease.as_nanos() as u64, |_| u64::MAX);
             while let Some(first) = driven.first().filter(|_| now(&driven) <= end) {
                 driven.step(first);
@@ -187,7 +202,7 @@ fn skipping_equal_states_loses_no_outcome() {
 fn a_bound_on_delays_does_not_count_the_timers_that_a_fault_passes_over() {
     let cluster = Cluster { fatal_round: Some(9), faults: Faults::NONE.partition(1), ..Cluster::generate(0) };
     let check = |cluster: Cluster| {
-        let checker = cluster.checker().max_delays(1);
+        let checker = cluster.checker().max_delays(1).beyond_bound(BeyondBound::Off);
         checker.parts(Parts::only(Part::Faults)).max_steps(1_024).check(|| cluster.run(Logs::default()))
     };
     // The first partition cuts off `a`.

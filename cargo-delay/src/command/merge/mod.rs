@@ -467,7 +467,7 @@ mod tests {
             (*executions, *strata, *probed) = (0, Vec::new(), 40);
             *baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
             let before = Some(u64::from(part.number()) * 3_000_000_000);
-            totals.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
+            totals.one_fault = Some(FaultReach { schedules: 9, before, ..FaultReach::default() });
             run(vec![finished(Verdict::Passed, covered)], End::Success)
         });
         let all = together(&reports.each_ref().map(|report| (report.part(), &report.tests[0])));

@@ -6,6 +6,7 @@
 use super::{Diagram, Kind, Row, messages::Message};
 use delay_formats::event::Verb;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use std::time::Duration;
 
 /// In pixels: a row, the column of step numbers, and what the lanes share unless they are very few or very many.
 const ROW_HEIGHT: usize = 24;
@@ -59,6 +60,7 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
 /// The lanes and the `rows` of one execution.
 fn picture(diagram: &Diagram, heading: Option<&str>, rows: &[Row], messages: &[Message]) -> Markup {
     let (lanes, width, height) = (&diagram.lanes, width(diagram), rows.len() * ROW_HEIGHT);
+    let is_timed = rows.iter().any(|row| row.now > 0);
     html! {
         section {
             div.names {
@@ -82,9 +84,12 @@ fn picture(diagram: &Diagram, heading: Option<&str>, rows: &[Row], messages: &[M
                 }
             }
             ol.rows {
-                @for row in rows {
-                    li class=(class(row.kind)) title=[&row.source] data-step=(row.step) data-told[row.action.verb.is_announcement()] {
-                        b { (row.subject()) } " " span { (row.text) }
+                @for (at, row) in rows.iter().enumerate() {
+                    @let time = is_timed.then(|| format!("{:?}", Duration::from_nanos(row.now)));
+                    @let has_time_passed = at == 0 || rows[at - 1].now != row.now;
+                    li class=(class(row.kind)) title=[&row.source] data-step=(row.step) data-time=[&time]
+                        data-cause[row.is_cause] data-told[row.action.verb.is_announcement()] {
+                        b data-time=[time.as_ref().filter(|_| has_time_passed)] { (row.subject()) } " " span { (row.text) }
                         @if let Some(place) = &row.place { " " small { (place) } }
                     }
                 }
@@ -133,6 +138,7 @@ fn panel(diagram: &Diagram) -> Markup {
                 kbd { "n" } kbd { "p" } " next, previous delay or fault" br;
                 kbd { "←" } kbd { "→" } " to the send, to the receive" br;
                 kbd { "Home" } kbd { "End" } " first, last row" br;
+                "A row with > is a cause of the failure. "
                 "A dashed arrow is one of several equal messages. A short stub was never received."
             }
         }

@@ -61,7 +61,8 @@ pub(super) fn connect(rows: &mut [Row]) -> Vec<Message> {
         matcher.read(at);
     }
     let Matcher { messages, owners, .. } = matcher;
-    let named = rows.iter().filter(|row| row.kind == Kind::Event).map(|row| (row.actor.as_str(), row));
+    let named =
+        rows.iter().filter(|row| matches!(row.kind, Kind::Event | Kind::Failure)).map(|row| (row.actor.as_str(), row));
     let lanes: BTreeMap<_, _> = named.chain(owners).map(|(name, row)| (name.to_owned(), row.lane)).collect();
     for (index, message) in messages.iter().enumerate() {
         let Some(at) = message.ended else { continue };
@@ -77,11 +78,11 @@ impl Matcher<'_> {
         let row = &self.rows[at];
         let key = row.action.route(&row.action.object);
         match (row.kind, row.action.verb) {
-            (Kind::Event, Verb::Sends) => {
+            (Kind::Event | Kind::Failure, Verb::Sends) => {
                 self.send(key, at);
                 Some(())
             }
-            (Kind::Event, _) => self.receive(at),
+            (Kind::Event | Kind::Failure, _) => self.receive(at),
             (Kind::Fault, Verb::Loses) if !row.action.is_scripted => {
                 self.end(&key, Clue::Step(row.sent.unwrap_or(row.step)), at)
             }

@@ -41,8 +41,9 @@ pub(crate) struct Diagram {
     monitors: Vec<MonitorState>,
     /// The test runs in the simulator, which knows neither messages nor monitors.
     is_unchanged: bool,
-    /// How a passing execution differs, and its rows. It has the same lanes.
+    /// How a passing execution differs.
     why: Vec<String>,
+    /// The rows of that execution, which has the same lanes.
     passing: Option<Vec<Row>>,
 }
 
@@ -51,12 +52,13 @@ impl Diagram {
     pub(crate) fn of(trace: &Trace, notes: &Notes) -> Self {
         let is_unchanged = trace.is_unchanged();
         let mut rows = rows(trace, notes);
-        let mut passing = notes.passing.as_ref().map(|passing| passing.events.iter().map(Row::of).collect::<Vec<_>>());
+        let mut passing = notes.passing.as_ref().map(|passing| passing.iter().map(Row::of).collect::<Vec<_>>());
         let lanes = assign_lanes(rows.iter_mut().chain(passing.iter_mut().flatten()).collect(), is_unchanged);
         let messages = messages::connect(&mut rows);
-        // A loop fails as a whole, and a fault keeps its own mark.
-        if let Some(last) = rows.last_mut().filter(|row| matches!(row.kind, Kind::Event | Kind::Announcement))
-            && trace.verdict == Verdict::Fail
+        // Unless the notes name another event, the last one fails. But a loop fails as a whole, and a fault keeps its own mark.
+        if trace.verdict == Verdict::Fail
+            && rows.iter().all(|row| row.kind != Kind::Failure)
+            && let Some(last) = rows.last_mut().filter(|row| matches!(row.kind, Kind::Event | Kind::Announcement))
         {
             last.kind = Kind::Failure;
         }
@@ -81,7 +83,7 @@ impl Diagram {
                 .map(|state| MonitorState { text: one_line(&state.text), ..*state })
                 .collect(),
             is_unchanged,
-            why: notes.passing.iter().flat_map(|passing| lines(&passing.why)).collect(),
+            why: lines(&notes.why),
             passing,
         }
     }
@@ -103,19 +105,22 @@ impl Diagram {
 
 impl Row {
     fn of(event: &Event) -> Self {
-        let Event { step, process, action, place, source, sent, connection, mark, .. } = event;
+        let Event { step, now, process, action, place, source, sent, connection, mark, is_cause } = event;
         let kind = match mark {
             Some(Mark::Fault) => Kind::Fault,
             Some(Mark::Delay) => Kind::Delay,
             Some(Mark::Difference) => Kind::Difference,
             _ if process == FAULTS || action.node().is_some() => Kind::Fault,
             _ if process == LOOP => Kind::Loop,
+            Some(Mark::Failure) => Kind::Failure,
             _ if action.verb.is_announcement() => Kind::Announcement,
             _ => Kind::Event,
         };
         let [value, object, peer] = [&action.value, &action.object, &action.peer].map(|text| one_line(text));
         Self {
             step: *step,
+            now: *now,
+            is_cause: *is_cause,
             actor: if process == FAULTS || process == LOOP { String::new() } else { printable(process) },
             text: one_line(&action.to_string()),
             action: Action { value, object, peer, ..action.clone() },
@@ -161,7 +166,7 @@ fn one_line(text: &str) -> String {
 
 /// The events, with each deviation before the step that it chose.
 fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
-    let mut rows = Vec::new();
+    let mut rows: Vec<Row> = Vec::new();
     // An execution that left its trace was not made by the trace's deviations. Those of an unchanged test have events of their own.
     let is_followed = matches!(trace.verdict, Verdict::Fail | Verdict::Pass) && !trace.is_unchanged();
     let mut deviations = trace.schedule.iter().zip(&notes.chosen).filter(|_| is_followed).peekable();
@@ -169,8 +174,8 @@ fn rows(trace: &Trace, notes: &Notes) -> Vec<Row> {
         while let Some((deviation, mover)) = deviations.next_if(|(deviation, _)| u64::from(deviation.step) < line.step)
         {
             let action = Verb::Other.with(format!("{}: now {mover}", count(deviation.delays.into(), "delay")));
-            let step = u64::from(deviation.step) + 1;
-            rows.push(Row::of(&Event { step, action, mark: Some(Mark::Delay), ..Event::default() }));
+            let (step, now) = (u64::from(deviation.step) + 1, rows.last().map_or(0, |row| row.now));
+            rows.push(Row::of(&Event { step, now, action, mark: Some(Mark::Delay), ..Event::default() }));
         }
         rows.push(Row::of(line));
     }

@@ -27,7 +27,7 @@ function counterpart(other) {
 }
 
 function describe(row) {
-  byId("step").textContent = `Step ${row.dataset.step}`;
+  byId("step").textContent = `Step ${row.dataset.step}${row.dataset.time ? `, at ${row.dataset.time}` : ""}`;
   byId("event").textContent = row.textContent;
   byId("source")?.replaceChildren(row.title);
 }
@@ -79,5 +79,7 @@ document.querySelectorAll(".rows").forEach((list, side) => {
   list.addEventListener("mouseover", (event) => describe(event.target.closest("li") ?? rows[current]));
   list.addEventListener("mouseleave", () => describe(rows[current]));
 });
-select(Math.max(0, rows.findIndex((row) => row.matches(".difference"))));
+// The page opens where the two schedules differ, or else where the execution fails or ends.
+const opening = [".difference", ".failure"].map((kind) => rows.findIndex((row) => row.matches(kind))).find((at) => at >= 0);
+select(opening ?? rows.length - 1);
 for (const row of document.querySelectorAll("li.selected, li.counterpart")) row.scrollIntoView({ block: "center" });

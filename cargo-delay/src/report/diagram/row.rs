@@ -6,6 +6,10 @@ use delay_formats::event::{Action, Connection};
 #[derive(Debug)]
 pub(super) struct Row {
     pub(super) step: u64,
+    /// The virtual time in nanoseconds. Only the notes have it.
+    pub(super) now: u64,
+    /// The event is on the chain of causes that ends in the failure.
+    pub(super) is_cause: bool,
     /// Empty if no task did it.
     pub(super) actor: String,
     pub(super) action: Action,
@@ -39,6 +43,6 @@ pub(super) enum Kind {
     Loop,
     /// The failing and the passing execution differ in this event.
     Difference,
-    /// The last event of a failing execution.
+    /// The event at which the execution fails.
     Failure,
 }

@@ -42,6 +42,26 @@ fn both_runners_can_deny_what_the_attribute_does_not_allow() {
 }
 
 #[test]
+fn a_failure_that_is_neither_confirmed_nor_ruled_out_leaves_the_test_open_with_a_trace() {
+    let words = ["neither confirmed nor ruled out", "polled twice", "unconfirmed.trace"];
+    let search = ["test", "unconfirmed_polls", "--max-states=200", "--budget=1h", "--junit=unconfirmed.xml"];
+    PROJECT.delay(&search).ends_with(0).says(&["OPEN"]).says(&words);
+    assert!(PROJECT.read("unconfirmed.xml").contains(words[1]));
+    let trace = Project::trace("doubtful", "doubtful__unconfirmed_polls.unconfirmed");
+    PROJECT.delay(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["polled twice"]);
+}
+
+#[test]
+fn the_flag_allows_further_faults_and_says_where_they_are_needed_or_idle() {
+    let with = |test, faults| PROJECT.delay(&["test", test, "--faults", faults]);
+    with("greets", "drop=0").ends_with(0).says(&["PASS"]);
+    with("greets", "drop=2").ends_with(100).says(&["nobody greets", "`faults(drop = 1)`, which only --faults allows"]);
+    with("greets", "delay=1,crash=1").ends_with(100).says(&["`faults(delay = 1)`"]);
+    with("greets", "crash=1").ends_with(0).says(&["OPEN", "`crash` of --faults applied nowhere"]);
+    with("greets", "kill=1").ends_with(2).says(&["applies only to unchanged tests"]);
+}
+
+#[test]
 fn shards_together_are_as_inconclusive() {
     for (shard, report) in [("1/2", "1.json"), ("2/2", "2.json")] {
         PROJECT.delay(&["test", "open_closed", "open_sequential", "--shard", shard, "--report", report]).ends_with(0);

@@ -65,8 +65,17 @@ impl Coverage {
         };
         let cost = reach.delays.map(|delays| format!(" that {verb} up to {}", count(delays.into(), "delay")));
         let scope = reach.before.map(|nanos| format!("in the first {:?}", rounded_down(nanos)));
-        let words = format!("{faults}{} {}", cost.unwrap_or_default(), scope.as_deref().unwrap_or("at any step"));
-        Some((words, reach.schedules))
+        let (cost, scope) = (cost.unwrap_or_default(), scope.as_deref().unwrap_or("at any step"));
+        let outages = if reach.has_outages { " (only very short and very long outages)" } else { "" };
+        Some((format!("{faults}{cost} {scope}{outages}"), reach.schedules))
+    }
+
+    /// The end of a claim that has fewer delays than the test's `max_delays`. Empty for any other claim.
+    pub(super) fn shortfall(&self, stop: &Stop) -> String {
+        let is_missed = |asked: &u32| *stop != Stop::Exhausted && self.bounds().all(|bound| bound.delays < *asked);
+        self.max_delays.filter(is_missed).map_or_default(|asked| {
+            format!(", but not all schedules with the requested {} were tried", count(asked.into(), "delay"))
+        })
     }
 
     /// The bound that reaches furthest and the one with the most delays. Executions that ran to their ends make others uninteresting.
@@ -128,6 +137,7 @@ impl FaultReach {
             schedules: self.schedules + other.schedules,
             before: self.before.into_iter().chain(other.before).min(),
             delays: self.delays.or(other.delays),
+            has_outages: self.has_outages || other.has_outages,
             assumptions: self.assumptions,
         })
     }
@@ -163,12 +173,26 @@ mod tests {
         coverage.add_bound(Bounded { delays: 3, states: 1, steps: 9, reach: Some(2_000_000) });
         assert_eq!(coverage.pass_summary(&Stop::Time).to_string(), "no failure found with up to 1 delay");
         coverage.max_delays = Some(3);
-        coverage.totals.one_fault = Some(FaultReach { schedules: 9, before: None, delays: None, assumptions: 0 });
+        coverage.totals.one_fault = Some(FaultReach { schedules: 9, ..FaultReach::default() });
         coverage.totals.corners = Corner::Hashed.bit() | Corner::NoReturn.bit();
         assert_eq!(
             coverage.pass_summary(&Stop::Time).to_string(),
             "no failure found with up to 3 delays in the first 2ms of virtual time, or any one fault at any step\n  \
              std's `HashMap` was only tried in the iteration order of this seed\n  the body never returned"
+        );
+    }
+
+    #[test]
+    fn the_line_of_a_pass_names_the_delays_and_outages_that_it_leaves_out() {
+        let baseline = Some(Baseline { schedules: 7, ..Baseline::default() });
+        let mut coverage = Coverage { baseline, max_delays: Some(3), ..Coverage::new(&Settings::default()) };
+        coverage.add_bound(Bounded { delays: 2, states: 1, steps: 9, reach: None });
+        coverage.totals.one_fault = Some(FaultReach { schedules: 9, has_outages: true, ..FaultReach::default() });
+        coverage.totals.corners = Corner::Together.bit();
+        assert_eq!(
+            coverage.pass_summary(&Stop::Time).to_string(),
+            "no failure found with up to 2 delays, or any one fault at any step (only very short and very long outages), \
+             but not all schedules with the requested 3 delays were tried"
         );
     }
 

@@ -1,6 +1,6 @@
 //! What a search has met and could not look into.
 
-use super::{Coverage, Limit, LimitKind};
+use super::{Coverage, Doubt, Limit, LimitKind};
 use crate::verdict::Unsupported;
 
 /// What helps where a static outlives an execution.
@@ -55,10 +55,12 @@ pub enum Corner {
     Undecided,
     /// An execution has ended while a scripted link held a message.
     StillHeld,
+    /// A schedule has failed, and tokio's exact rules have neither confirmed nor ruled out that failure.
+    Unconfirmed,
 }
 
 impl Corner {
-    const ALL: [Self; 22] = [
+    const ALL: [Self; 23] = [
         Self::Unwatched,
         Self::Unhooked,
         Self::Lasting,
@@ -81,6 +83,7 @@ impl Corner {
         Self::Survives,
         Self::Undecided,
         Self::StillHeld,
+        Self::Unconfirmed,
     ];
 
     /// The bit of this corner in a bit set.
@@ -104,7 +107,7 @@ impl Corner {
         }
     }
 
-    pub(super) const fn line(self) -> &'static str {
+    pub(super) fn line(self) -> &'static str {
         match self {
             Self::Unwatched => {
                 "not watched: memory shared through std's locks and atomics; `cargo delay test` covers it"
@@ -132,7 +135,10 @@ impl Corner {
             Self::Sleeps => "`std::thread::sleep` takes no virtual time; `delay::stdlib::thread::sleep` does",
             Self::NoRuntime => "a thread of std spawns a task, which panics on tokio unless it has entered the runtime",
             Self::Served => "after `close`, tokio's `try_recv` returns `Empty` while a waiting sender holds a permit",
-            Self::Together => "polls in which several futures of a task are ready at once were only sampled",
+            Self::Together => {
+                "polls in which several futures of a task are ready at once were only sampled; spawn those futures as tasks to cover them"
+            }
+            Self::Unconfirmed => Doubt::Unconfirmed.reason(),
             Self::Coarse => "some operations ran as one step, although another thread could run in the middle of them",
             Self::Unmodelled => "the search stopped where delay behaves differently from tokio",
             Self::Hashed => "std's `HashMap` was only tried in the iteration order of this seed",
@@ -203,7 +209,7 @@ impl Coverage {
                         "tasks change {statics}, so only the first execution sees the initial value; {FRESH_STATICS}"
                     )
                 }
-                (Corner::SetOnce | Corner::LongBody, _) => return None,
+                (Corner::SetOnce | Corner::LongBody | Corner::Unconfirmed, _) => return None,
                 (Corner::Unsteady, _) if self.has_met(Corner::Unfamiliar) => return None,
                 _ => corner.line().to_owned(),
             };

@@ -79,7 +79,7 @@ pub struct Baseline {
 }
 
 /// The steps of the default schedule at which a search has tried each fault. A shard has tried only its share of these steps.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultReach {
     /// The schedules that this has taken.
@@ -88,6 +88,9 @@ pub struct FaultReach {
     pub before: Option<u64>,
     /// The test's `max_delays`, if some fault was left out because it costs more.
     pub delays: Option<u32>,
+    /// Some of the faults last for a while. Each of those was tried with a short outage and a long one, and with no other.
+    #[serde(default)]
+    pub has_outages: bool,
     /// A hash of the splits and premises, on which the default schedule depends.
     pub assumptions: u32,
 }

@@ -34,6 +34,10 @@ pub enum Doubt {
     Undecided,
     /// A `sometimes!` has held in no execution.
     UnmetCondition,
+    /// A schedule has failed, and tokio's exact rules have neither confirmed nor ruled out that failure.
+    Unconfirmed,
+    /// None of the faults that `--faults` allows can happen in the program.
+    IdleFaults,
 }
 
 impl Doubt {
@@ -57,6 +61,8 @@ impl Doubt {
             Self::UnreleasedLink => "a held message was never released",
             Self::Undecided => "a monitor reached its limit",
             Self::UnmetCondition => "a `sometimes!` never held",
+            Self::Unconfirmed => "a schedule failed, and that failure was neither confirmed nor ruled out",
+            Self::IdleFaults => "the faults of --faults applied nowhere",
             Self::NoChoice => "there was nothing to schedule",
             Self::OnlyFailures => "a task's sends and receives all failed",
         }
@@ -85,7 +91,9 @@ impl Coverage {
 
     fn doubt_beside(&self, stop: &Stop, has_answer: bool) -> Option<Doubt> {
         let is_waiting = self.has_met(Corner::LongBody) && self.baseline.as_ref().is_some_and(|it| it.pending == 0);
+        let (requested, possible) = (self.totals.requested_faults, self.totals.possible_faults);
         let doubts = [
+            (self.has_met(Corner::Unconfirmed), Doubt::Unconfirmed),
             (self.has_met(Corner::Undecided), Doubt::Undecided),
             (self.has_cut_off(), Doubt::CutOff),
             (is_waiting && matches!(stop, Stop::Time | Stop::States), Doubt::NoReturn),
@@ -101,6 +109,7 @@ impl Coverage {
             (self.unreleased_link().is_some(), Doubt::UnreleasedLink),
             (self.has_input_gaps(), Doubt::Inputs),
             (self.unmet_conditions().is_some(), Doubt::UnmetCondition),
+            (requested != 0 && requested & possible == 0, Doubt::IdleFaults),
             // A shard's share may be empty.
             (!self.met_choice && !self.is_partial() && self.totals.inputs.is_none(), Doubt::NoChoice),
         ];

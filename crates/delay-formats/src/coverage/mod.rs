@@ -21,7 +21,7 @@ mod totals;
 pub use crate::numbers::{bytes, count, grouped, parse_bytes};
 use crate::{
     limits::UNIFORM_DRAWS_MAX,
-    settings::{Algorithm, Cache, Family, Fingerprints, Reduction, Settings},
+    settings::{Algorithm, Cache, Family, Fingerprints, Reduction, Settings, fault::Kind},
     verdict::Stop,
 };
 pub use bounded::{Baseline, Bounded, FaultReach, LongWait};
@@ -469,7 +469,7 @@ impl Coverage {
                 probability(self.collision_chance())
             ));
         }
-        self.totals.conditions.lines().for_each(&mut add);
+        self.totals.conditions.lines().chain(self.idle_faults()).for_each(&mut add);
         if self.doubt(stop) == Some(Doubt::UnmetCondition) {
             add(self.advice_on_conditions(stop).to_owned());
         }
@@ -491,6 +491,14 @@ impl Coverage {
     fn unreleased_link(&self) -> Option<&str> {
         let unreleased = self.totals.releases.iter().find(|(_, released)| !released && !self.relies_on_other_shards());
         unreleased.map(|(link, _)| link.as_str())
+    }
+
+    /// Names the kinds of fault that `--faults` allows, and for which the program has nothing that they could happen to.
+    fn idle_faults(&self) -> Option<String> {
+        let idle = self.totals.requested_faults & !self.totals.possible_faults;
+        let kinds = Kind::ALL.into_iter().filter(|kind| idle & kind.bit() != 0);
+        let names: Vec<String> = kinds.map(|kind| format!("`{}`", kind.name())).collect();
+        (!names.is_empty()).then(|| format!("{} of --faults applied nowhere", names.join(" and ")))
     }
 
     /// What was noticed of the program.

@@ -351,7 +351,7 @@ mod tests {
             let mut one =
                 Coverage { baseline, probed: 40, met_choice: true, ..coverage(Algorithm::Ses, shard(number, 2)) };
             let before = Some(u64::from(number) * 3_000_000_000);
-            one.totals.one_fault = Some(FaultReach { schedules: 9, before, delays: None, assumptions: 0 });
+            one.totals.one_fault = Some(FaultReach { schedules: 9, before, ..FaultReach::default() });
             (one, Stop::Time)
         })
     }

@@ -14,7 +14,7 @@ impl Coverage {
             return self.how_found() + &self.condition_of_finding();
         }
         let doubt = self.doubt(stop);
-        let mut conditions: Vec<String> = self.conditions(doubt).iter().map(Limit::to_string).collect();
+        let mut conditions: Vec<String> = self.conditions(doubt, stop).iter().map(Limit::to_string).collect();
         let mut headline = match doubt {
             Some(doubt) => format!("inconclusive: {}", self.cause(doubt, stop)),
             None => self.claim(stop, if conditions.is_empty() { "" } else { ", except as noted" }),
@@ -37,14 +37,14 @@ impl Coverage {
     /// A pass as the command shows it: the main claim, and the limits of that claim, which become footnotes.
     #[doc(hidden)]
     pub fn pass_summary(&self, stop: &Stop) -> Summary {
-        let mut limits = self.conditions(None);
+        let mut limits = self.conditions(None, stop);
         let mut claim = if self.passes_by_baseline(stop) && !self.is_complete(stop) {
             limits.extend(
                 self.baseline
                     .as_ref()
                     .and_then(|baseline| Some(LimitKind::Remark.of(baseline.long_wait.as_ref()?.words()))),
             );
-            self.main_claim()
+            self.main_claim() + &self.shortfall(stop)
         } else {
             self.claim(stop, if limits.is_empty() { "" } else { ", except as noted" })
         };
@@ -134,13 +134,14 @@ impl Coverage {
         let counted = [(baseline.schedules, "baseline schedule"), (self.probed, "sample")];
         let counted = counted.into_iter().filter(|(number, _)| *number > 0).map(|(number, what)| count(number, what));
         let others = visited.into_iter().chain(counted).collect::<Vec<_>>().join(", ");
+        let shortfall = self.shortfall(stop);
         let found = match (self.main_bounds(), self.swept_faults().map(|(faults, _)| faults)) {
             (Some(bounds), Some(fault)) => {
-                format!("no failure found in {bounds}, nor with {fault}; also tried: {others}")
+                format!("no failure found in {bounds}, nor with {fault}{shortfall}; also tried: {others}")
             }
-            (Some(bounds), None) => format!("no failure found in {bounds}; also tried: {others}"),
-            (None, Some(fault)) => format!("no failure found with {fault}; also tried: {others}"),
-            (None, None) => format!("no failure found in {others}"),
+            (Some(bounds), None) => format!("no failure found in {bounds}{shortfall}; also tried: {others}"),
+            (None, Some(fault)) => format!("no failure found with {fault}{shortfall}; also tried: {others}"),
+            (None, None) => format!("no failure found in {others}{shortfall}"),
         };
         found + &baseline.long_wait.map_or_default(|wait| format!("; {}", wait.words()))
     }
@@ -173,12 +174,14 @@ impl Coverage {
             (Doubt::Unfinished, Stop::Memory) => format!("stopped by {}", self.memory_limit()),
             (Doubt::Unfinished, Stop::Interrupted) => "interrupted".to_owned(),
             (Doubt::UnmetCondition, _) => self.unmet_conditions().unwrap_or_default(),
+            (Doubt::IdleFaults, _) => self.idle_faults().unwrap_or_default(),
             _ => doubt.reason().to_owned(),
         };
         let sampled = if self.probed == 0 { String::new() } else { format!(" and {}", count(self.probed, "sample")) };
         let baseline = self.baseline.as_ref().filter(|baseline| !baseline.is_complete());
         let baseline = baseline.map_or_default(|baseline| format!("; {}", baseline.progress()));
-        format!("{why}; no failure found in {}{sampled}{baseline}", self.size())
+        let other = if doubt == Doubt::Unconfirmed { "other " } else { "" };
+        format!("{why}; no {other}failure found in {}{sampled}{baseline}", self.size())
     }
 
     /// Which limit on memory was reached, and by what.
@@ -198,6 +201,9 @@ impl Coverage {
     fn advice(&self, doubt: Doubt, stop: &Stop) -> Option<String> {
         let advice = match (doubt, stop) {
             (Doubt::UnmetCondition, _) => self.advice_on_conditions(stop),
+            (Doubt::IdleFaults, _) => {
+                "faults need a `delay::net::Network` or a `Node`; filter this test out of runs with --faults"
+            }
             (Doubt::NoChoice, _) => {
                 "either the test is sequential, or its tasks, channels and timers are not those of `delay`"
             }
@@ -210,6 +216,7 @@ impl Coverage {
                 | Doubt::UnmatchedLink
                 | Doubt::UnreleasedLink
                 | Doubt::Undecided
+                | Doubt::Unconfirmed
                 | Doubt::OnlyFailures,
                 _,
             )
@@ -251,13 +258,21 @@ impl Coverage {
     }
 
     /// The limits of the claim that the program has met.
-    fn conditions(&self, doubt: Option<Doubt>) -> Vec<Limit> {
+    fn conditions(&self, doubt: Option<Doubt>, stop: &Stop) -> Vec<Limit> {
         // That a condition can never hold is a claim too, with the same gaps as a pass.
         let corners = self.corners(matches!(doubt, None | Some(Doubt::UnmetCondition)));
-        // The headline says that the body never returned.
-        let mut limits: Vec<_> = corners.filter(|(corner, _)| *corner != Corner::NoReturn).map(|it| it.1).collect();
+        let is_listed = |corner| match corner {
+            // The headline says that the body never returned.
+            Corner::NoReturn => false,
+            // Delays count steps, and the futures of a task become ready in steps of their own. So a bound holds as it is stated.
+            Corner::Together => *stop == Stop::Exhausted,
+            _ => true,
+        };
+        let mut limits: Vec<_> = corners.filter(|(corner, _)| is_listed(*corner)).map(|(_, limit)| limit).collect();
         let unmet = self.unmet_conditions().filter(|_| doubt != Some(Doubt::UnmetCondition));
         limits.extend(unmet.map(|text| LimitKind::Remark.of(text)));
+        let idle = self.idle_faults().filter(|_| doubt != Some(Doubt::IdleFaults));
+        limits.extend(idle.map(|text| LimitKind::Remark.of(text)));
         self.remarks(|limit| limits.push(limit));
         self.gaps_of_inputs(&mut |text| limits.push(LimitKind::Remark.of(text)));
         if self.lassos.is_some_and(|looked| looked.unconfirmed > 0) {

@@ -42,6 +42,8 @@ pub struct Totals {
     pub possible_faults: u8,
     /// The kinds of faults for which there was something to happen to, a bit each.
     pub met_faults: u8,
+    /// The kinds of faults that `--faults` allows, a bit each.
+    pub requested_faults: u8,
     /// How far every single fault was tried. This claim holds for one search, so [`Totals::add`] ignores it.
     pub one_fault: Option<FaultReach>,
     /// Links that let something happen to messages, and whether one matched.
@@ -106,6 +108,7 @@ impl Totals {
             unheard_first,
             possible_faults,
             met_faults,
+            requested_faults,
             one_fault: _,
             links,
             releases,
@@ -133,6 +136,7 @@ impl Totals {
         self.unheard += unheard;
         self.possible_faults |= possible_faults;
         self.met_faults |= met_faults;
+        self.requested_faults |= requested_faults;
         self.unseen += unseen;
         self.panics += panics;
         self.beyond_learning |= beyond_learning;

@@ -427,7 +427,7 @@ mod tests {
     #[test]
     fn another_version_is_named() {
         let error = Envelope::from_line(r#"{"seq":0,"type":"started","version":1,"who":"x"}"#).unwrap_err();
-        assert!(error.starts_with("an event of the test has protocol version 1 instead of 10"), "{error}");
+        assert!(error.starts_with("an event of the test has protocol version 1 instead of 11"), "{error}");
         assert!(Envelope::from_line("{\"seq\":0,\"ty").unwrap_err().contains("is malformed"));
     }
 

@@ -70,7 +70,7 @@ pub use record::{Kind, Record, RecordError, TestRecord, parse_section};
 pub use request::{Command, Extent, Request};
 
 /// The version of requests and events. A record has its own, [`record::VERSION`], as it is read before anything runs.
-pub const VERSION: u32 = 10;
+pub const VERSION: u32 = 11;
 
 /// Names the JSON file with the [`Request`]. Without it a test runs by its attributes and its `DELAY_*` variables.
 pub const REQUEST_ENV: &str = "CARGO_DELAY_REQUEST";

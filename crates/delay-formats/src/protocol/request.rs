@@ -113,7 +113,7 @@ mod tests {
             resume: Some(true),
             inconclusive: Some("deny".to_owned()),
             beyond_bound: Some("off".to_owned()),
-            time_factor: Some(16),
+            faults: [("crash".to_owned(), 1)].into(),
             accepted_findings: vec!["beyond-bound: deadlock".to_owned()],
         }
     }
@@ -137,13 +137,13 @@ mod tests {
     fn only_what_is_overridden_is_written() {
         let overrides = Overrides { seed: Some(7), ..Overrides::default() };
         let json = serde_json::to_string(&Request::new(Command::Test, overrides)).unwrap();
-        assert_eq!(json, r#"{"version":10,"command":"test","overrides":{"seed":7}}"#);
+        assert_eq!(json, r#"{"version":11,"command":"test","overrides":{"seed":7}}"#);
     }
 
     #[test]
     fn another_version_is_named_before_anything_else_is_looked_at() {
         let text = crate::protocol::read::<Request>(r#"{"version":8,"verb":"dance"}"#).unwrap_err();
-        assert!(text.starts_with("has protocol version 8 instead of 10"), "{text}");
+        assert!(text.starts_with("has protocol version 8 instead of 11"), "{text}");
     }
 
     #[test]
@@ -151,7 +151,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("request.json");
         assert!(Request::load(&path).unwrap_err().starts_with("cannot read the request "));
-        fs::write(&path, r#"{"version":10,"command":"test","overrides":{"max_delay":3}}"#).unwrap();
+        fs::write(&path, r#"{"version":11,"command":"test","overrides":{"max_delay":3}}"#).unwrap();
         let text = Request::load(&path).unwrap_err();
         assert!(text.contains("unknown field `max_delay`"), "{text}");
         assert!(text.contains("request.json"), "{text}");

@@ -49,6 +49,12 @@ impl Kind {
         }
     }
 
+    /// The bit of this kind in a set of kinds.
+    #[inline]
+    pub const fn bit(self) -> u8 {
+        1 << self as u8
+    }
+
     /// Whether it happens to a message.
     #[inline]
     pub const fn is_of_messages(self) -> bool {

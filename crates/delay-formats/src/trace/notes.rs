@@ -18,6 +18,9 @@ use std::{
 pub struct Notes {
     /// What stands above the diagram: the violation, and perhaps the waits and the state of the disk.
     pub head: Report,
+    /// The paragraph `why:` of the report.
+    #[serde(default)]
+    pub why: Report,
     /// The task that moves at each deviation.
     pub chosen: Vec<String>,
     /// The events.
@@ -26,17 +29,8 @@ pub struct Notes {
     pub monitors: Vec<MonitorState>,
     /// The deviations of an unchanged test, such as "1 fault and 2 delays".
     pub deviations: Option<String>,
-    /// A similar execution of an unchanged test that passes.
-    pub passing: Option<Passing>,
-}
-
-/// The execution that a failing one is compared with.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Passing {
-    /// How the two executions differ.
-    pub why: Report,
-    /// The events of the passing execution.
-    pub events: Vec<Event>,
+    /// The events of a similar execution of an unchanged test that passes.
+    pub passing: Option<Vec<Event>>,
 }
 
 /// A monitor after it was registered or has heard an event.
@@ -62,6 +56,7 @@ impl Notes {
         };
         Self {
             head: trace.violation.iter().map(Row::verbatim).collect::<Vec<_>>().into(),
+            why: Report::default(),
             chosen: trace.schedule.iter().map(|deviation| deviation.process.clone()).collect(),
             events: trace.events.iter().zip(trace.actions()).map(event).collect(),
             monitors: Vec::new(),

@@ -11,7 +11,12 @@ use delay_core::{
     },
     world::op::{MonitorOp, Op},
 };
-use delay_formats::{event::Verb, hash::Domain, settings::splits::Class, site::Site};
+use delay_formats::{
+    event::{Action, Verb},
+    hash::Domain,
+    settings::splits::Class,
+    site::Site,
+};
 use std::{any::type_name, borrow::Cow, fmt, hash::Hash};
 
 /// Registers an invariant for this execution. Call it in the test body, before anything is observed.
@@ -72,7 +77,11 @@ pub fn observe<T: Hash + fmt::Debug + 'static>(name: impl Into<Cow<'static, str>
         let text = text_for(Purpose::Trace, || format!("{name} = {value:?}"));
         let index = context::with(|context| context.recorder.as_ref().map(Vec::len)).flatten();
         is_withheld = index.is_some_and(|index| Listener::Invariants.misses(index));
-        context::with(|context| context.record(site, |_| Verb::Observes.with(text)));
+        context::with(|context| {
+            // A report needs the name by itself, to tell which values change.
+            let object = if context.labels.is_narrated() { name.to_string() } else { String::new() };
+            context.record(site, |_| Action { object, ..Verb::Observes.with(text) });
+        });
     }
     if !looked_at {
         context::with(|context| context.specifications.unseen += 1);

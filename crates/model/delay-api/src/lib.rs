@@ -21,6 +21,8 @@ pub mod collections;
 pub mod inbox;
 #[cfg_attr(not(feature = "controlled"), path = "plain/invariant.rs")]
 pub mod invariant;
+#[cfg(feature = "controlled")]
+pub mod joining;
 pub mod linearizability;
 pub mod monitor;
 pub mod net;
@@ -53,9 +55,11 @@ pub mod tokio_stream;
 pub mod tokio_util;
 
 use delay_formats::bug;
-// `join!`, `try_join!`, `pin!` and `task_local!` need no control: at most they poll the futures that they are given.
+#[cfg(feature = "controlled")]
+pub use joining::{join, try_join};
 #[cfg(feature = "controlled")]
 pub use select::select;
 #[cfg(not(feature = "controlled"))]
-pub use tokio::select;
-pub use tokio::{join, pin, task_local, try_join};
+pub use tokio::{join, select, try_join};
+// `pin!` and `task_local!` need no control.
+pub use tokio::{pin, task_local};

@@ -393,6 +393,7 @@ impl<'b> Live<'b> {
             self.totals.conditions = conditions;
         }
         self.totals.add(&Totals {
+            requested_faults: 0,
             one_fault: None,
             executions: 0,
             steps,

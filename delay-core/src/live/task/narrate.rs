@@ -26,6 +26,12 @@ impl Await {
         Self::begin(None, Site::caller())
     }
 
+    /// For a future that a macro polls, which the user has called at `site`.
+    #[inline]
+    pub fn at(site: Site) -> Self {
+        Self::begin(None, site)
+    }
+
     /// For a handle that was created at `made`.
     #[inline]
     #[track_caller]

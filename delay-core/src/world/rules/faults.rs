@@ -204,6 +204,11 @@ impl Environment {
         self.budgets.left.iter().any(|(_, faults)| faults.is_any())
     }
 
+    /// What is left of the test's own budget.
+    pub fn faults_left(&self) -> Faults {
+        self.budgets.left[usize::from(BudgetId::TEST.0)].1
+    }
+
     /// Faults so far.
     pub fn faults(&self) -> u32 {
         self.budgets.spent

@@ -58,8 +58,8 @@ impl<'b> Baseline<'b> {
             }
         }
         let mut meter = shared.budget.meter();
-        let candidates =
-            Collector::new(&mut self.covered).collect(Trial::begin(&mut runner.live, shared, &mut meter), &steps)?;
+        let candidates = Collector::new(&mut self.covered, shared.facts.may_exceed_bound)
+            .collect(Trial::begin(&mut runner.live, shared, &mut meter), &steps)?;
         shared.coverage.met_choice |= !candidates.is_empty();
         count(&mut self.done, ran_on);
         Ok(candidates)
@@ -74,10 +74,11 @@ impl<'b> Baseline<'b> {
     ) -> Result<(), Interruption> {
         let mut meter = shared.budget.meter();
         runner.repeat(steps, |live| {
-            let Some(Candidate { step, action, .. }) = candidates.last().copied() else { return Ok(false) };
-            let mut trial = Trial::begin(live, shared, &mut meter);
-            trial.go_to(step)?;
-            trial.deviate(action)?;
+            let Some(candidate) = candidates.last().copied() else { return Ok(false) };
+            let trial = Trial::begin(live, shared, &mut meter);
+            let mut trial = if candidate.is_fault() { trial.with_any_fault(shared) } else { trial };
+            trial.go_to(candidate.step)?;
+            trial.deviate(candidate.action)?;
             count(&mut self.done, trial.finish(shared)?);
             candidates.pop();
             Ok(true)
@@ -132,7 +133,12 @@ impl<'s, 'b> Strategy<'s, 'b> for Baseline<'b> {
             self.run_candidates((&mut runner, &mut candidates), shared, steps)
         };
         let is_unlisted = is_new && ran.is_err();
-        let steps = runner.end_turn(shared, ran);
+        let steps = if ran.is_err() && candidates.last().is_some_and(|candidate| candidate.is_fault()) {
+            // If the search goes on, the harness has dealt with the candidate's failure.
+            runner.end_turn_with_any_fault(shared, ran).inspect(|_| _ = candidates.pop())
+        } else {
+            runner.end_turn(shared, ran)
+        };
         let needs_pass = is_unlisted || candidates.is_empty() && !runner.counted.lacks.is_empty();
         let pending = candidates.len() as u64 + u64::from(needs_pass);
         shared.coverage.baseline = Some(coverage::Baseline { pending, ..self.done.clone() });

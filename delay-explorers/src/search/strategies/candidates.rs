@@ -29,6 +29,12 @@ pub(super) struct Candidate {
     kind: Kind,
 }
 
+impl Candidate {
+    pub(super) fn is_fault(self) -> bool {
+        self.kind == Kind::Fault
+    }
+}
+
 /// The kinds of deviations, in the order in which they are tried.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Kind {
@@ -50,12 +56,14 @@ pub(super) struct Step {
 pub(super) struct Collector<'c> {
     /// What the baseline has a deviation for, also from schedules with fewer splits.
     covered: &'c mut IdSet<u64>,
+    /// A fault is a candidate even if it costs more than `max_delays`.
+    has_any_fault: bool,
     candidates: Vec<Candidate>,
 }
 
 impl<'c> Collector<'c> {
-    pub(super) fn new(covered: &'c mut IdSet<u64>) -> Self {
-        Self { covered, candidates: Vec::new() }
+    pub(super) fn new(covered: &'c mut IdSet<u64>, has_any_fault: bool) -> Self {
+        Self { covered, has_any_fault, candidates: Vec::new() }
     }
 
     /// Runs the default schedule, which has these steps, as far as it has candidates. Returns them with the first one last.
@@ -73,7 +81,12 @@ impl<'c> Collector<'c> {
 
     /// Adds the deviations from one step.
     fn add_all(&mut self, trial: &Trial<'_, '_, '_>, Step { place, actor }: Step) {
-        let (world, step, mut choices) = (trial.world(), trial.driven.at.steps, trial.choices().peekable());
+        let (world, step, mut choices) = (trial.world(), trial.driven.at.steps, Vec::from_iter(trial.choices()));
+        if self.has_any_fault {
+            let costly: Vec<Choice> = trial.faults().into_iter().filter(|fault| !choices.contains(fault)).collect();
+            choices.extend(costly);
+        }
+        let mut choices = choices.into_iter().peekable();
         let (Some(first), Some(_)) = (choices.next(), choices.peek()) else { return };
         let node = (!actor.is_environment()).then(|| world.state.tasks.node_of(actor)).flatten();
         for choice in choices.filter(|it| it.alternative < ALTERNATIVES_MAX || cuts_link_from(world, *it, node)) {

@@ -3,7 +3,7 @@
 //! | strategy | what it runs |
 //! |---|---|
 //! | `baseline.rs` | the default schedule, and one deviation of each kind at each place in the code |
-//! | `sweep.rs` | each fault at each step of the default schedule |
+//! | `sweep.rs` | each fault at each step of the default schedule, with a short outage and a long one |
 //! | `stalls.rs` | under `max_delays`, one stall of any length at each place in the code |
 //! | `incidents.rs` | samples in which a few faults, pauses and slow links overlap |
 //! | `exhaustive.rs` | SES, which can visit every state |
@@ -40,7 +40,7 @@
 //!   execution is long.
 //! - If the test sets `inconclusive = "deny"`, the exhaustive strategy gets most of the steps.
 //! - If a loop can go on for ever and the test sets no `budget`, `max_states` or `max_steps`, the search may end early.
-//!   It first sweeps 256 steps, and runs all schedules of up to 4,096 steps with up to 8 delays (or `max_delays`).
+//!   It first sweeps the default schedule, or 256 steps of one without an end, and runs all schedules of up to 4,096 steps with up to 8 delays (or `max_delays`).
 //!   It does not end early while a `sometimes!` condition has not held.
 //! - The length of the default schedule sets the lengths of samples and of the bounded strategy's executions. If that
 //!   schedule is long, the sweep of faults and the samplers get more steps. With a `horizon`, that sweep always does.

@@ -2,8 +2,12 @@
 //!
 //! The sweep gives the claim "any one fault in the first 14s". A crash runs with each state that it can leave on the disk.
 //!
+//! A fault that lasts runs with two *outages*. The long one ends after the program's longest wait. In the short one, a node restarts
+//! at once. Any other fault would have no effect if it ended at once, so it lasts until it was noticed and all tasks wait.
+//!
 //! A crash or a partition changes nothing until a message is lost or a task of the node would have run. As long as each step changes the
 //! state exactly as it does in the default schedule, the same fault at those steps would lead to the same state, so it is skipped there.
+//! A crash with a short outage is never skipped, because what the node does at its start can come between any two steps.
 //! The explorer's state does not count, so the tasks that can run in that state may go on in another order than after the skipped fault.
 //! Futures cannot be copied, so each trial that is not skipped executes the steps before its fault again.
 //!
@@ -22,7 +26,7 @@ use super::{
 };
 use crate::search::{
     budget::{Meter, Spent},
-    execution::run_on::RanOn,
+    execution::{driven::recovery, run_on::RanOn},
 };
 use delay_core::{
     ids::Process,
@@ -32,11 +36,11 @@ use delay_core::{
 use delay_formats::{
     coverage::FaultReach,
     hash::{Fingerprint, IdMap},
-    limits::RUN_ON_STEPS,
-    settings::Premises,
+    limits::{RUN_ON_STEPS, WARM_UP_STEPS_MAX},
+    settings::{Premises, fault::Kind},
 };
 
-/// A search does not end early before its sweep has passed so many steps.
+/// A search does not end early before its sweep is done. If the default schedule has no end, so many steps are enough.
 const STEPS_MIN: u32 = 256;
 
 /// See the module.
@@ -50,19 +54,37 @@ struct Progress {
     /// The step of the next trial, and the faults at that step that are done.
     step: u32,
     done: usize,
+    /// The next fault has run with a long outage, and has yet to run with a short one.
+    is_short_due: bool,
     /// How many of the earlier steps belong to this shard.
     own_steps: u32,
     /// For each store of a crashed node: the way in which the next trial loses its writes, and the number of ways.
     losses: Vec<(u32, u32)>,
     /// What each of the first steps of the default schedule has changed.
     changes: Vec<u64>,
-    /// For each fault of nodes, the last step at which it leads to a state that has run.
-    known_until: IdMap<u64, u32>,
+    /// The latest trials of each fault of nodes.
+    known: IdMap<u64, Known>,
     /// The faults that have run, and the time before which all have.
     reach: FaultReach,
-    /// `max_steps` has cut a trial too early, so the reach no longer grows.
+    /// A trial has failed, or `max_steps` has cut one too early, so the reach no longer grows.
     is_cut: bool,
     is_done: bool,
+}
+
+/// Where a fault of nodes leads to a state that has run.
+#[derive(Clone, Copy)]
+struct Known {
+    /// The last such step.
+    until: u32,
+    /// The fault is a crash after which the node can restart.
+    restarts: bool,
+}
+
+/// How long a fault lasts. See the module.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outage {
+    Long,
+    Short,
 }
 
 impl Sweep<'_> {
@@ -70,11 +92,12 @@ impl Sweep<'_> {
         let progress = Progress {
             step: 0,
             done: 0,
+            is_short_due: false,
             own_steps: 0,
             losses: Vec::new(),
             changes: Vec::new(),
-            known_until: IdMap::default(),
-            reach: FaultReach { schedules: 0, before: Some(0), delays: None, assumptions: 0 },
+            known: IdMap::default(),
+            reach: FaultReach { before: Some(0), ..FaultReach::default() },
             is_cut: false,
             is_done: false,
         };
@@ -90,33 +113,49 @@ impl Progress {
         shared: &mut Shared<'_, 'b>,
         meter: &mut Meter<'_>,
     ) -> Result<bool, Interruption> {
-        let mut trial = Trial::begin(live, shared, meter);
-        let Some(choice) = self.find_next(&mut trial, shared)? else {
+        let mut trial = Trial::begin(live, shared, meter).with_any_fault(shared);
+        let Some((choice, outage)) = self.find_next(&mut trial, shared)? else {
             self.is_done = true;
             return Ok(false);
         };
         let fault = name_of_node_fault(&trial, choice);
+        let is_crash = trial.world().fairness().fault_of(choice).is_some_and(|fault| fault.kind == Kind::Crash);
         if fault.is_some() && self.changes.len() <= 2 * self.step as usize {
             self.record_changes(&mut trial, shared)?;
         }
         let executions = trial.driven.live.executions();
         trial.step(choice)?;
-        let mut unnoticed = self.step;
         if fault.is_some() {
             self.lose_writes(&mut trial)?;
-            unnoticed = self.follow_default(&mut trial)?;
+        }
+        let can_end = recovery(trial.world()).is_some();
+        let restarts_at_once = is_crash && outage == Outage::Short;
+        let unnoticed = if fault.is_some() && !restarts_at_once { self.follow_default(&mut trial)? } else { self.step };
+        if outage == Outage::Short {
+            if !is_crash {
+                trial.run_until_idle()?;
+            }
+            trial.recover()?;
+            if trial.driven.first().and(recovery(trial.world())).is_some_and(|end| !trial.can_afford(end)) {
+                self.reach.delays = shared.settings.max_delays;
+            }
+        }
+        self.reach.has_outages |= can_end;
+        // The search may go on after a failure, so the trial counts as done before it is checked.
+        if !self.next_losses() {
+            self.is_short_due = can_end && outage == Outage::Long;
+            self.done += usize::from(!self.is_short_due);
+            if let Some(fault) = fault {
+                let until = self.known.get(&fault).map_or(unnoticed, |known| known.until.max(unnoticed));
+                self.known.insert(fault, Known { until, restarts: is_crash && can_end });
+            }
         }
         // An execution that had to start again has learnt of further steps, which change the default schedule.
-        let is_same_schedule = trial.driven.live.executions() == executions;
-        self.count(trial.finish(shared)?, shared);
-        if !self.next_losses() {
-            self.done += 1;
-            self.known_until.extend(fault.map(|fault| (fault, unnoticed)));
-        }
-        if !is_same_schedule {
-            self.known_until.clear();
+        if trial.driven.live.executions() != executions {
+            self.known.clear();
             self.changes.clear();
         }
+        self.count(trial.finish(shared)?, shared);
         Ok(true)
     }
 
@@ -125,22 +164,22 @@ impl Progress {
         &mut self,
         trial: &mut Trial<'_, '_, '_>,
         shared: &Shared<'_, '_>,
-    ) -> Result<Option<Choice>, Interruption> {
+    ) -> Result<Option<(Choice, Outage)>, Interruption> {
         trial.go_to(self.step)?;
         while let Some(first) = trial.driven.first().filter(|_| self.step < RUN_ON_STEPS) {
             let now = trial.world().state.clock.now();
             self.reach_to(Some(now));
             let is_own = shared.facts.shard.owns(Fingerprint::default().with(now).short() >> 32);
-            for choice in is_own.then(|| faults(trial)).into_iter().flatten().skip(self.done) {
+            for choice in is_own.then(|| trial.faults()).into_iter().flatten().skip(self.done) {
                 if !trial.can_afford(choice) {
                     self.reach.delays = shared.settings.max_delays;
-                } else if !self.is_known(trial, choice) {
-                    return Ok(Some(choice));
+                } else if let Some(outage) = self.next_outage(trial, choice) {
+                    return Ok(Some((choice, outage)));
                 }
                 self.done += 1;
             }
             trial.step(first)?;
-            (self.step, self.done) = (self.step + 1, 0);
+            (self.step, self.done, self.is_short_due) = (self.step + 1, 0, false);
             self.own_steps += u32::from(is_own);
         }
         if let Some(finding) = trial.driven.finding() {
@@ -159,9 +198,14 @@ impl Progress {
         }
     }
 
-    fn is_known(&self, trial: &Trial<'_, '_, '_>, choice: Choice) -> bool {
-        let until = name_of_node_fault(trial, choice).and_then(|name| self.known_until.get(&name));
-        until.is_some_and(|until| self.step <= *until)
+    /// The outage with which a fault at the present step has yet to run.
+    fn next_outage(&self, trial: &Trial<'_, '_, '_>, choice: Choice) -> Option<Outage> {
+        let known = name_of_node_fault(trial, choice).and_then(|name| self.known.get(&name));
+        match known.filter(|known| self.step <= known.until) {
+            _ if self.is_short_due => Some(Outage::Short),
+            Some(known) => known.restarts.then_some(Outage::Short),
+            None => Some(Outage::Long),
+        }
     }
 
     /// Records the changes of the default schedule well beyond the present step, and comes back to that step.
@@ -222,13 +266,6 @@ impl Progress {
     }
 }
 
-/// The faults that the present step allows.
-fn faults(trial: &Trial<'_, '_, '_>) -> Vec<Choice> {
-    let world = trial.world();
-    let others = world.state.environment.has_faults_left().then(|| trial.driven.others()).into_iter().flatten();
-    others.filter(|choice| world.fairness().fault_of(*choice).is_some()).collect()
-}
-
 /// Identifies the default schedule across the shards of a search.
 fn hash_of_assumptions(options: &Options) -> u32 {
     let Premises { fates, reads_clock } = options.premises;
@@ -269,7 +306,8 @@ impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
         });
         let mut meter = shared.budget.meter();
         let ran = runner.repeat(steps, |live| self.progress.run_next(live, shared, &mut meter));
-        let steps = runner.end_turn(shared, ran);
+        let steps = runner.end_turn_with_any_fault(shared, ran);
+        self.progress.is_cut |= runner.has_passed_failure;
         if has_restarted_timer() && !runner.program.options.premises.reads_clock {
             *self = Self::new();
         }
@@ -282,7 +320,8 @@ impl<'s, 'b> Strategy<'s, 'b> for Sweep<'b> {
         Ok(Turn { steps: factor * steps?, is_done: progress.is_done })
     }
 
-    fn is_required(&self, _: &Shared<'s, 'b>, _: u64) -> bool {
-        self.progress.own_steps < STEPS_MIN
+    fn is_required(&self, shared: &Shared<'s, 'b>, _: u64) -> bool {
+        let has_end = shared.facts.default_steps < WARM_UP_STEPS_MAX && !shared.facts.is_cluster();
+        has_end || self.progress.own_steps < STEPS_MIN
     }
 }

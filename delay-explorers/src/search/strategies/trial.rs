@@ -3,8 +3,9 @@
 //! After its last deviation it goes on as `execution/run_on.rs` says. Then nodes restart, partitions heal and held messages arrive,
 //! and it runs on once more. At last it is checked for a dead end.
 //!
-//! Under `max_delays`, a fault or a recovery costs what it would with timers in their order. The timers that could fire early come
-//! before it in the list of choices, and a cluster has so many of them that no small bound would allow any fault.
+//! The baseline and the sweep try each fault whatever it costs in delays, unless the test has turned `beyond_bound` off. In all other
+//! trials under `max_delays`, a fault or a recovery costs what it would with timers in their order. The timers that could fire early
+//! come before it in the list of choices, and a cluster has so many of them that no small bound would allow any fault.
 
 use super::{
     Ended,
@@ -36,8 +37,8 @@ use delay_formats::{
 pub(super) enum Interruption {
     Spent(Spent),
     Found(Finding),
-    /// The execution has restarted too often, for example in the backlog after a stall. These splits would avoid the restarts.
-    Restarts(Box<Splits>),
+    /// The search needs these splits, for example because an execution has restarted too often in the backlog after a stall.
+    Lacks(Box<Splits>),
 }
 
 impl From<Spent> for Interruption {
@@ -52,11 +53,13 @@ pub(super) struct Runner<'b> {
     pub(super) live: Live<'b>,
     /// The work of the earlier turns.
     pub(super) counted: Totals,
+    /// A trial has failed, and the search has gone on because the failure is only a risk, or is accepted.
+    pub(super) has_passed_failure: bool,
 }
 
 impl<'b> Runner<'b> {
     pub(super) fn new(program: Program<'b>) -> Self {
-        Self { program, live: program.live(), counted: Totals::default() }
+        Self { program, live: program.live(), counted: Totals::default(), has_passed_failure: false }
     }
 
     /// Calls `run` until it returns false, or has made about so many steps.
@@ -84,6 +87,35 @@ impl<'b> Runner<'b> {
         }
         ran.map_err(|interruption| self.interrupt(shared, interruption))?;
         shared.end_turn(&self.program, &mut self.live, &mut self.counted)
+    }
+
+    /// Ends a turn whose last trial was [free to inject any fault](Trial::with_any_fault). The harness judges a failure with more
+    /// delays than `max_delays`.
+    ///
+    /// # Errors
+    /// The search ends, or has to start again with the splits that rule the failure out.
+    pub(super) fn end_turn_with_any_fault(
+        &mut self,
+        shared: &mut Shared<'_, 'b>,
+        ran: Result<(), Interruption>,
+    ) -> Result<u64, Box<Ended>> {
+        let bound = shared.settings.max_delays.filter(|_| shared.facts.may_exceed_bound);
+        let ended = match self.end_turn(shared, ran) {
+            Err(ended) if ended.outcome.stop.finding().zip(bound).is_some_and(|(it, most)| it.delays() > most) => ended,
+            result => return result,
+        };
+        let steps = shared.count_turn(&mut self.live, &mut self.counted);
+        let mut splits = self.program.options.splits;
+        match shared.judge(*ended) {
+            Judgement::EndSearch(ended) => return Err(ended),
+            Judgement::Retry(options) => splits.extend(&options.splits),
+            Judgement::EndSamples => {}
+        }
+        if splits != self.program.options.splits {
+            return Err(self.interrupt(shared, Interruption::Lacks(Box::new(splits))));
+        }
+        self.has_passed_failure = true;
+        Ok(steps)
     }
 
     /// Ends a turn whose trials were free to exceed `max_delays`, and has the harness judge their failure.
@@ -116,7 +148,7 @@ impl<'b> Runner<'b> {
         let program = &self.program;
         match interruption {
             Interruption::Found(finding) => shared.found(program, finding, &mut self.live),
-            Interruption::Restarts(needed) => {
+            Interruption::Lacks(needed) => {
                 let totals = Totals { lacks: *needed, ..Totals::default() };
                 shared.end(program, Conclusion::Refuted(program.options.premises), &totals)
             }
@@ -165,6 +197,11 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         Self { delays_max, ..self }
     }
 
+    /// The same for a trial of one fault, which is free to exceed `max_delays` unless the test has turned that off.
+    pub(super) fn with_any_fault(self, shared: &Shared<'_, 'b>) -> Self {
+        if shared.facts.may_exceed_bound { self.bounded_by(None) } else { self }
+    }
+
     /// Starts the execution again.
     pub(super) fn restart(&mut self, shared: &Shared<'_, 'b>) {
         self.driven.restart(&shared.explorer);
@@ -180,7 +217,14 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         affordable(&self.driven, self.delays_max.map(|most| most.saturating_add(self.free_delays)))
     }
 
-    /// Whether a choice of the present state is one of these.
+    /// The faults that the present state allows, whatever they cost.
+    pub(super) fn faults(&self) -> Vec<Choice> {
+        let world = self.world();
+        let others = world.state.environment.has_faults_left().then(|| self.driven.others()).into_iter().flatten();
+        others.filter(|choice| world.fairness().fault_of(*choice).is_some()).collect()
+    }
+
+    /// Whether a choice of the present state keeps the execution within `max_delays`.
     pub(super) fn can_afford(&self, choice: Choice) -> bool {
         self.delays_max.is_none() || self.choices().any(|other| other == choice)
     }
@@ -234,9 +278,24 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         self.driven.first().and_then(|_| recovery(self.world())).filter(|choice| self.can_afford(*choice))
     }
 
-    /// Ends a fault. Returns false if none can end.
-    fn recover(&mut self) -> Result<bool, Spent> {
-        self.recovery().map_or(Ok(false), |choice| self.step(choice))
+    /// Ends all faults that can end. Returns false if there was none.
+    pub(super) fn recover(&mut self) -> Result<bool, Spent> {
+        let before = self.driven.at.steps;
+        while let Some(choice) = self.recovery()
+            && self.step(choice)?
+        {}
+        Ok(self.driven.at.steps > before)
+    }
+
+    /// Lets the tasks run until all of them wait, and at most for the steps of a long execution.
+    pub(super) fn run_until_idle(&mut self) -> Result<(), Spent> {
+        for _ in 0..LONG_STEPS {
+            let state = &self.world().state;
+            if state.enabled() == 0 && state.choosing().is_none() || !self.step_by_default()? {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Checks the execution where it stands, instead of outliving the longest wait.
@@ -259,11 +318,10 @@ impl<'l, 'b, 'm> Trial<'l, 'b, 'm> {
         let choose = |driven: &Driven<'_, '_>| driven.first().filter(|_| restarts.check(driven.live).is_none());
         let ran_on = self.run_on.run_with(&mut self.driven, self.meter, choose)?;
         if let Some(needed) = restarts.check(self.driven.live) {
-            return Err(Interruption::Restarts(Box::new(*needed)));
+            return Err(Interruption::Lacks(Box::new(*needed)));
         }
         // Beside a ticker the explorer never gets to a recovery.
         if self.recover()? {
-            while self.recover()? {}
             self.run_on.awaits_body = usually_returns;
             self.run_on.run(&mut self.driven, self.meter)?;
         }

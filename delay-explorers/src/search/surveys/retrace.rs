@@ -75,7 +75,9 @@ impl Lead {
             if let Some(cue) = cue {
                 let (name, alternative) = (live.label(cue.choice.process), cue.choice.alternative);
                 let done = deeds.get(&name).map_or(0, Vec::len);
-                alternatives.extend((alternative > 0).then_some(((name, done), alternative)));
+                alternatives.extend(
+                    (alternative > 0 && (cue.is_op() || cue.is_outcome)).then_some(((name, done), alternative)),
+                );
                 turns.extend((!cue.is_outcome).then(|| Turn { cue, reached: Vec::new() }));
             }
             while let Some(event) = events.next_if(|event| event.step == step) {
@@ -106,8 +108,17 @@ impl Lead {
             }
         }
         live.tear_down();
-        let end = self.closest(&mut recorded(program), explorer, meter)?;
+        let (end, _) = self.closest(&mut recorded(program), explorer, meter)?;
         self.fails_after(end, live, explorer, meter)
+    }
+
+    /// For a finding that [`Self::follow`] has not found again: whether the further splits of the program explain that.
+    ///
+    /// They do if a task does something else, if a timer cannot fire, or if all steps are the same and nothing fails. Any other way of
+    /// leaving the finding may be a shortcoming of this file, and so proves nothing.
+    pub fn is_ruled_out(&self, program: Program<'_>, explorer: &AnyExplorer, budget: &Budget<'_>) -> bool {
+        let closest = self.closest(&mut recorded(program), explorer, &mut budget.meter());
+        closest.is_some_and(|(_, is_explained)| is_explained) && !budget.is_spent()
     }
 
     /// Makes each deviation as soon as its time has come, but passes over so many chances of the first one.
@@ -152,22 +163,36 @@ impl Lead {
         driven.finding().filter(|found| found.violation.is_like(&self.violation))
     }
 
-    fn closest(&self, live: &mut Live<'_>, explorer: &AnyExplorer, meter: &mut Meter<'_>) -> Option<Position> {
+    /// The execution that is most like the finding, and whether the splits [explain](Self::is_ruled_out) its first difference.
+    fn closest(&self, live: &mut Live<'_>, explorer: &AnyExplorer, meter: &mut Meter<'_>) -> Option<(Position, bool)> {
         // The turns before `settled` are as good as they get.
         let (mut decisions, mut settled, mut tries) = (Vec::new(), 0, 0);
         for left in (0..TRIES_MAX).rev() {
             let driven = Driven::begin(live, explorer);
-            let mut run = Run { lead: self, driven, done: BTreeMap::new(), seen: 0, decisions, made: 0, strays: false };
+            let mut run = Run {
+                lead: self,
+                driven,
+                done: BTreeMap::new(),
+                seen: 0,
+                decisions,
+                made: 0,
+                strays: false,
+                differs: false,
+            };
             // The set-up may end in explicit choices.
             run.settle()?;
+            let mut is_explained = None;
             let strayed = self.turns.iter().enumerate().find_map(|(number, turn)| {
                 let first = run.made;
-                run.play(turn);
+                let is_played = run.play(turn).is_some();
+                if run.strays || !is_played {
+                    is_explained.get_or_insert(run.differs || !is_played && turn.cue.timed().is_some());
+                }
                 let has_options = run.made > first && number >= settled && left > 0;
                 let is_spent = meter.tick(Progress::default).is_some();
                 (std::mem::take(&mut run.strays) && has_options || is_spent).then_some((number, first))
             });
-            let Some((turn, first)) = strayed else { return Some(run.driven.at) };
+            let Some((turn, first)) = strayed else { return Some((run.driven.at, is_explained.unwrap_or(true))) };
             if meter.is_spent() {
                 break;
             }
@@ -222,23 +247,27 @@ struct Run<'r, 'l, 'b> {
     made: usize,
     /// The present turn has other events than in the finding.
     strays: bool,
+    /// Some task has had another event than in the finding, and not just fewer.
+    differs: bool,
 }
 
 impl Run<'_, '_, '_> {
     /// None if the execution is over or the turn is impossible.
     fn play(&mut self, turn: &Turn) -> Option<()> {
         let mover = turn.cue.choice.process;
-        if mover.is_environment() {
-            self.let_happen(turn.cue)?;
+        if !turn.cue.is_op() {
+            self.let_happen(turn)?;
         } else if turn.reached.is_empty() && self.can_move(mover) && !self.is_interrupted(mover) {
             self.step(mover)?;
         }
         for (name, count) in &turn.reached {
             for _ in 0..STEPS_MAX {
-                if self.done.get(name).is_some_and(|done| done >= count) {
+                if self.has_reached(name, *count) {
                     break;
                 }
                 let task = self.enabled().find(|task| self.driven.live.label(*task) == *name);
+                // The task may be waiting for the rest of another task's poll, which was a part of an earlier turn.
+                let task = task.or_else(|| self.enabled().find(|task| self.is_interrupted(*task)));
                 self.strays |= task.is_none();
                 self.step(task?)?;
             }
@@ -246,17 +275,27 @@ impl Run<'_, '_, '_> {
         Some(())
     }
 
-    /// A timer is set only once its task has come so far, and may have to wait for all others.
-    fn let_happen(&mut self, cue: Cue) -> Option<()> {
+    /// Makes a move of the environment, or injects a fault, once the tasks have come so far. A timer may have to wait for all of them.
+    /// But if its deadline has passed when it is set, its task may go on without a step of the clock.
+    fn let_happen(&mut self, Turn { cue, reached }: &Turn) -> Option<()> {
         for _ in 0..STEPS_MAX {
+            if !reached.is_empty() && reached.iter().all(|(name, count)| self.has_reached(name, *count)) {
+                return Some(());
+            }
             self.driven.first()?;
             if let Some(choice) = cue.choice_in(self.driven.live.world()) {
                 return self.make(choice);
             }
-            let task = self.enabled().min_by_key(|task| (cue.timed() != Some(*task), !self.is_interrupted(*task)));
+            let concerned = cue.timed().unwrap_or(cue.choice.process);
+            let task = self.enabled().min_by_key(|task| (*task != concerned, !self.is_interrupted(*task)));
             self.step(task?)?;
         }
         None
+    }
+
+    /// Whether the task with this name has had so many events.
+    fn has_reached(&self, name: &str, count: usize) -> bool {
+        self.done.get(name).is_some_and(|done| *done >= count)
     }
 
     fn enabled(&self) -> impl Iterator<Item = Process> {
@@ -310,7 +349,8 @@ impl Run<'_, '_, '_> {
         for event in events[self.seen..].iter().filter(|event| is_deed(event)) {
             let done = self.done.entry(event.process.clone()).or_default();
             let then = self.lead.deeds.get(&event.process).and_then(|deeds| deeds.get(*done));
-            self.strays |= then.is_some_and(|then| *then != event.action.without_object_numbers());
+            let differs = then.is_some_and(|then| *then != event.action.without_object_numbers());
+            (self.strays, self.differs) = (self.strays || differs, self.differs || differs);
             *done += 1;
         }
         self.seen = events.len();

@@ -11,10 +11,7 @@ use super::{
 };
 use delay_formats::{
     event::{Connection, Event, Mark, Verb},
-    trace::{
-        Trace,
-        notes::{Notes, Passing},
-    },
+    trace::{Trace, notes::Notes},
 };
 use delay_sim::wire::{Effect, Fact, Kind};
 
@@ -132,8 +129,8 @@ impl Story<'_> {
             head: header.fit(HEADER_ROWS_MAX),
             events: events(self, passing.map_or(&[], |(_, why)| &why.failing)),
             deviations: Some(self.departures()),
-            passing: passing
-                .map(|(story, why)| Passing { why: why.rows.clone().into(), events: events(story, &why.passing) }),
+            why: passing.map_or_default(|(_, why)| why.rows.clone().into()),
+            passing: passing.map(|(story, why)| events(story, &why.passing)),
             ..Notes::bare(trace)
         }
     }

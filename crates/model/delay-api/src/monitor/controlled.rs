@@ -1,7 +1,7 @@
 //! Monitors under test: the user's types, in the form in which an execution holds them.
 
 use super::{
-    Monitor, hashed,
+    Monitor,
     listener::{Ears, short_type_name},
 };
 use delay_core::live::{monitors, prints};
@@ -40,7 +40,7 @@ impl<M: Monitor> monitors::Monitor for Controlled<M> {
 
     fn shown(&self) -> String {
         let hot = if self.monitor.is_hot() { " (hot)" } else { "" };
-        format!("{hot}: {}", self.monitor.state_text().unwrap_or_else(|| hashed::text(&self.monitor)))
+        self.monitor.state_text().map_or_else(|| hot.to_owned(), |state| format!("{hot}: {state}"))
     }
 
     fn is_inconclusive(&self) -> bool {

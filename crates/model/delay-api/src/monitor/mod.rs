@@ -13,8 +13,6 @@
 
 #[cfg_attr(not(feature = "controlled"), path = "../plain/monitor.rs")]
 mod controlled;
-#[cfg(feature = "controlled")]
-mod hashed;
 mod installed;
 pub(crate) mod listener;
 
@@ -141,8 +139,8 @@ pub trait Monitor: Hash + Send + 'static {
         false
     }
 
-    /// The monitor's state as `cargo delay show` displays it, such as `Some(format!("{self:?}"))`. By default the diagram lists
-    /// the values that the monitor hashes.
+    /// The monitor's state as `cargo delay show` displays it, such as `Some(format!("{self:?}"))`. By default the diagram shows
+    /// only whether the monitor is hot.
     fn state_text(&self) -> Option<String> {
         None
     }

@@ -3,6 +3,7 @@
 //! Exhaustive searches and their claims count delays. But a stall costs a delay for each timer that fires meanwhile, so by default
 //! the verdict on a failure counts the deviations of its minimised schedule instead.
 
+use crate::replay::story::Unit;
 use delay_formats::{
     coverage::count,
     protocol::BEYOND_BOUND,
@@ -81,6 +82,15 @@ impl Bound {
     /// Whether the failure is within the bound.
     pub(super) fn includes(self, distance: Distance) -> bool {
         !self.has_extra_delays(distance) || self.counts_deviations() && !self.has_extra_deviations(distance)
+    }
+
+    /// The unit in which a report has to state a failure's distance. `None` if the bound plays no part in the report.
+    pub(super) fn unit(self, distance: Distance) -> Option<Unit> {
+        self.has_extra_delays(distance).then_some(if self.counts_deviations() {
+            Unit::Deviations
+        } else {
+            Unit::Delays
+        })
     }
 
     /// Says why a failure with more delays than `max_delays` is within the bound, if it is.

@@ -511,7 +511,7 @@ pub(super) fn check<'b>(
 ) -> Report {
     let (mut report, risk) = by_itself(checker, own, body, work, |session, explorer| {
         let report = session.explore(explorer);
-        for note in session.notes_on_other_failures(&report) {
+        for note in session.notes_on_other_failures() {
             warn::once(&format!("warning: {note}"));
         }
         (report, session.risks.smallest.take())

@@ -16,7 +16,7 @@ use delay_formats::{
     settings::{
         Algorithm, Cache, Clocks, ConfigError, Delta, End, Execution, Fingerprints, Granularity, Inputs, Limits,
         Panics, Plan, Reduction, Settings, Shard, Waiting, either,
-        fault::{Faults, Time},
+        fault::{Faults, Kind, Time},
         splits::Splits,
     },
 };
@@ -198,11 +198,12 @@ pub(super) struct Resolved {
     pub(super) place: Option<Place>,
     /// The names of the failures beyond the bound that the settings file accepts.
     pub(super) accepted_findings: Vec<String>,
+    /// The faults that the test allows by itself, and those that `--faults` asks for. `config` has the larger number of each kind.
+    pub(super) own_faults: Faults,
+    pub(super) requested_faults: Faults,
     /// The limit of the whole run, and how many processes share it. No attribute sets these.
     run_memory: Option<u64>,
     processes: Option<u32>,
-    /// The search gets so many times its budget, to make up for a build that is not optimised.
-    time_factor: u32,
 }
 
 impl Resolved {
@@ -215,9 +216,10 @@ impl Resolved {
             config,
             place: None,
             accepted_findings: Vec::new(),
+            own_faults: config.faults,
+            requested_faults: Faults::NONE,
             run_memory,
             processes,
-            time_factor: 1,
         })
     }
 
@@ -265,7 +267,11 @@ impl Resolved {
         config.max_cache = max_cache.or(config.max_cache);
         self.run_memory = max_memory.or(self.run_memory);
         self.processes = processes.or(self.processes);
-        self.time_factor = overrides.time_factor.unwrap_or(self.time_factor);
+        for kind in Kind::ALL {
+            let requested = overrides.faults.get(kind.name()).copied().unwrap_or(0);
+            self.requested_faults = self.requested_faults.with(kind, requested);
+            config.faults = config.faults.with(kind, requested.max(config.faults.left(kind)));
+        }
         config.fingerprints = fingerprints.unwrap_or(config.fingerprints);
         if let Some(steps) = max_steps {
             let steps = u32::try_from(*steps).ok().filter(|steps| *steps > 0);
@@ -277,15 +283,10 @@ impl Resolved {
         Ok(())
     }
 
-    /// The time that the search may take.
-    pub(super) fn budget(&self) -> Duration {
-        self.config.budget.saturating_mul(self.time_factor)
-    }
-
     /// The time that the baseline may take before the budget begins. `None` if the user has set a budget, which includes the baseline.
     pub(super) fn baseline_time(&self) -> Option<Duration> {
         let time = Duration::from_secs(limits::BASELINE_SECONDS).max(self.config.budget);
-        (!self.config.has_own_budget).then(|| time.saturating_mul(self.time_factor))
+        (!self.config.has_own_budget).then_some(time)
     }
 
     pub(super) fn options(&self) -> Options {
@@ -329,8 +330,14 @@ impl Resolved {
         let Config { max_states, max_cache, jobs, deterministic, shard, .. } = self.config;
         let (memory, run_memory, processes) =
             (self.config.max_memory.map(NonZeroU64::get), self.run_memory, self.processes);
-        let limits =
-            Limits { time: Some(self.budget()), states: max_states, cache: max_cache, memory, run_memory, processes };
+        let limits = Limits {
+            time: Some(self.config.budget),
+            states: max_states,
+            cache: max_cache,
+            memory,
+            run_memory,
+            processes,
+        };
         Settings {
             divides: true,
             plan: self.config.plan,

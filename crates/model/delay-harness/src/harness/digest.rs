@@ -51,10 +51,10 @@ impl<'s> Digest<'s> {
         });
         let others = listed.split_off(listed.len().min(DEVIATIONS_MAX));
         listed.sort_by_key(|deviation| deviation.step);
-        let mut rows = match self.story.deviation_count {
-            _ if listed.is_empty() => return Vec::new(),
-            all => vec![Row::BLANK, Row::verbatim(format!("{} from the default schedule:", count(all, "deviation")))],
-        };
+        if listed.is_empty() {
+            return Vec::new();
+        }
+        let mut rows = vec![Row::BLANK, Row::verbatim("how this schedule differs from the default one:")];
         for deviation in listed {
             let (kind, what) = self.describe(deviation);
             rows.push(self.sentences.item(&format!("{kind} in step {}: {what}", deviation.step)));

@@ -5,12 +5,14 @@ use super::{
     schedule,
     sentences::{Sentences, waits},
     session::Failure,
+    why,
 };
-use crate::replay::story::{Story, TURNS_MAX};
+use crate::replay::story::{Story, TURNS_MAX, Unit};
 use delay_core::live::event::Event;
 use delay_formats::{
     coverage::count,
     report::{Report, Row},
+    trace::Trace,
     verdict::Violation,
 };
 
@@ -41,18 +43,23 @@ pub fn report(failure: &Failure, how: &str, replay: Option<&str>) -> String {
 /// The report for a screen that is `columns` wide. The user's message and commands stay whole.
 pub fn report_within(columns: usize, failure: &Failure, how: &str, replay: Option<&str>) -> Report {
     let Failure { story, trace, .. } = failure;
-    let size = format!(
-        "{} and {} of explorer \"{}\" (seed {}); {how}",
-        count(trace.steps, "step"),
-        count(trace.delays, "delay"),
-        trace.explorer,
-        trace.seed
-    );
+    let size = |unit| {
+        let (steps, Trace { explorer, seed, .. }) = (count(trace.steps, "step"), trace);
+        let distance = match unit {
+            Unit::Delays => format!("{} of", count(trace.delays, "delay")),
+            Unit::Deviations => format!("{} from", count(story.deviation_count, "deviation")),
+        };
+        paragraph([Row::sentence(
+            "schedule: ",
+            format!("{steps} and {distance} explorer \"{explorer}\" (seed {seed}); {how}"),
+        )])
+    };
     let report = |parts: &[&[Row]]| Report { rows: parts.concat(), columns: Some(columns) };
-    let (head, size) = (head(failure), paragraph([Row::sentence("schedule: ", size)]));
+    let head = head(failure);
     let note = paragraph(note(failure).map(|note| Row::sentence("note: ", note)));
     let end = |sentences: &Sentences, waits: Vec<Row>| {
-        [sentences.why(story), paragraph([sentences.afterwards(story), waits].concat()), note.clone()].concat()
+        [paragraph(why::rows(story, sentences)), paragraph([sentences.afterwards(story), waits].concat()), note.clone()]
+            .concat()
     };
     let replay = paragraph(replay.map(|replay| Row::verbatim(format!("replay it with: {replay}"))));
     let room = LINES_MAX - report(&[&head]).height().min(HEAD_LINES);
@@ -64,13 +71,14 @@ pub fn report_within(columns: usize, failure: &Failure, how: &str, replay: Optio
         events.extend(
             story.chain.first().map(|_| Row::verbatim("(> marks the chain of causes that ends in the failure)")),
         );
+        let size = size(story.unit.unwrap_or(Unit::Delays));
         let whole = report(&[&sentences.stall(story), &size, &events, &end(&sentences, waits)]);
         if whole.height() <= room || story.events.len() <= FEW_EVENTS {
             return report(&[&head, &whole.rows, &replay]);
         }
     }
     let digest = Digest::of(story, columns);
-    let lead = [digest.deviations(), size].concat();
+    let lead = [digest.deviations(), size(story.unit.unwrap_or(Unit::Deviations))].concat();
     let with_waits = |waits: Vec<Row>| {
         let end = end(&digest.sentences, waits);
         let events = digest.schedule(room.saturating_sub(report(&[&lead, &end]).height()));

@@ -36,6 +36,7 @@ mod stepper;
 mod test;
 mod unconfined;
 mod warn;
+mod why;
 
 pub use body::{Erased, Outcome};
 pub use bound::BeyondBound;

@@ -3,14 +3,10 @@
 use super::places::{Places, dependency};
 use crate::replay::{
     neighbours::Ending,
-    story::{Story, Turn},
+    story::{Story, Turn, Unit},
 };
 use delay_core::live::event::Event;
-use delay_formats::{
-    coverage::count,
-    event::{self, Mark},
-    report::Row,
-};
+use delay_formats::{coverage::count, report::Row};
 use std::ffi::OsStr;
 
 /// Why an event may be left out.
@@ -22,9 +18,7 @@ enum Fold {
 
 /// The row of the event with the index `at`.
 pub(super) fn row(story: &Story, at: usize, places: &Places) -> Row {
-    let is_failure = story.violation.is_some() && at + 1 == story.events.len();
-    let (mark, is_cause) = (is_failure.then_some(Mark::Failure), story.chain.contains(&at));
-    Row::Step(Box::new(places.shorten_event(event::Event { mark, is_cause, ..(&story.events[at]).into() })))
+    Row::Step(Box::new(places.shorten_event(story.marked(at))))
 }
 
 /// The row of an event. If delays come right before the event, a row for those delays comes first.
@@ -37,7 +31,8 @@ pub(super) fn with_delays(story: &Story, at: usize) -> impl Iterator<Item = Row>
             Some(Ending::FailsOtherwise) => " (needed: fails differently without)".to_owned(),
             Some(Ending::FailsAlike) => " (not needed: also fails without)".to_owned(),
         };
-        Row::Turn { now: None, text: format!("{}: now {process}{matters}", count(deviation.delays.into(), "delay")) }
+        let delays = (story.unit != Some(Unit::Deviations)).then(|| count(deviation.delays.into(), "delay") + ": ");
+        Row::Turn { now: None, text: format!("{}now {process}{matters}", delays.unwrap_or_default()) }
     });
     delays.into_iter().chain([row(story, at, &Places::default())])
 }

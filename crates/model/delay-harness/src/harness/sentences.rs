@@ -1,15 +1,9 @@
 //! The parts of a report that are sentences about single events and waits.
 
 use super::places::{Places, short};
-use crate::replay::{
-    afterwards::Blocked,
-    deviations::Kind,
-    neighbours::{Ending, Neighbour},
-    story::Story,
-};
+use crate::replay::{afterwards::Blocked, deviations::Kind, story::Story};
 use delay_core::live::event::Event;
 use delay_formats::{
-    coverage::count,
     report::Row,
     site::is_our_file,
     verdict::{Wait, place},
@@ -27,7 +21,8 @@ impl Sentences {
         Row::Item(self.places.shorten(text))
     }
 
-    fn labelled(&self, label: &str, text: &str) -> Row {
+    /// A sentence after its `label`.
+    pub(super) fn labelled(&self, label: &str, text: &str) -> Row {
         Row::sentence(label, self.places.shorten(text))
     }
 
@@ -42,32 +37,6 @@ impl Sentences {
         let mut rows = vec![Row::BLANK, self.labelled("stall: ", &what)];
         for (label, at) in [("  after:   ", stall.after), ("  before:  ", stall.before)] {
             rows.extend(at.map(|at| self.labelled(label, &numbered(&story.events[at]))));
-        }
-        rows
-    }
-
-    /// The decision to blame.
-    pub(super) fn why(&self, story: &Story) -> Vec<Row> {
-        let why = |text: &str| vec![Row::BLANK, Row::verbatim(format!("why: {text}"))];
-        let Some(Neighbour { step, difference, ending, .. }) = &story.nearest else {
-            // If the failure needs a deviation, the script alone is not to blame.
-            if let Some(at) = story.scripted_faults().last().filter(|_| story.turns.is_empty()) {
-                let mut rows = why("the test scripts this fault, and no other order of tasks was found to pass");
-                rows.push(self.item(&numbered(&story.events[at])));
-                return rows;
-            }
-            let failing = count(story.failing.into(), "nearby execution");
-            let text = format!("no single decision was found to blame; {failing} failed too");
-            return if story.failing > 0 { why(&text) } else { Vec::new() };
-        };
-        let outcome = match ending {
-            Ending::Cut(steps) => format!("runs {} without failing", count(*steps as u64, "step")),
-            _ => "passes".to_owned(),
-        };
-        let mut rows = why(&format!("the test {outcome} if step {step} goes differently"));
-        for (label, event) in ["  here:     ", "  instead:  "].into_iter().zip(difference.iter().flatten()) {
-            let later = if event.step == *step { String::new() } else { format!("in step {}, ", event.step) };
-            rows.push(self.labelled(label, &(later + &sentence(event))));
         }
         rows
     }
@@ -114,7 +83,8 @@ pub(super) fn sentence(event: &Event) -> String {
     format!("{} {}{}", event.process, event.action.first_line(), site.unwrap_or_default())
 }
 
-fn numbered(event: &Event) -> String {
+/// The same after the number of its step.
+pub(super) fn numbered(event: &Event) -> String {
     format!("step {}, {}", event.step, sentence(event))
 }
 

@@ -22,7 +22,11 @@ use delay_explorers::{
     search::{Context, Program, Ran, budget::Budget, run, saved::Saved},
 };
 use delay_formats::{
-    settings::{Settings, fault::Time, splits::Splits},
+    settings::{
+        Settings,
+        fault::{Faults, Time},
+        splits::Splits,
+    },
     trace::{TestName, Trace, Verdict},
     verdict::{Divergence, Finding, Forever, Violation},
 };
@@ -97,6 +101,14 @@ pub(super) struct Risks {
     pub(super) minimised: u32,
 }
 
+/// A failure that the search has seen, and that could be neither confirmed nor ruled out. It leaves the test open.
+#[derive(Clone, Debug)]
+pub(super) struct Unconfirmed {
+    pub(super) title: String,
+    /// The execution, under the assumptions with which it has failed. `None` if it does not fail again even under those.
+    pub(super) trace: Option<Trace>,
+}
+
 /// A finding, run once more.
 pub(super) struct Recorded {
     pub(super) failure: Failure,
@@ -135,10 +147,13 @@ pub(super) struct Session<'s, 'b> {
     /// Whether the user has pinned or accepted a failure.
     pub(super) standing: &'s (dyn Fn(&Violation) -> Standing + Sync),
     pub(super) risks: Risks,
-    /// The titles of the failures that a sample has found, and that did not happen again when they were checked.
-    pub(super) unconfirmed: Vec<String>,
+    /// The failures that were seen, and that could be neither confirmed nor ruled out.
+    pub(super) unconfirmed: Vec<Unconfirmed>,
     pub(super) work: Work<'s>,
     pub(super) expect: Expect,
+    /// The faults that the test allows by itself, and those that `--faults` asks for.
+    pub(super) own_faults: Faults,
+    pub(super) requested_faults: Faults,
     pub(super) prints: Prints,
     /// Where the search is saved, and what it goes on from.
     pub(super) checkpoint: Option<&'s Checkpoint>,
@@ -223,6 +238,7 @@ impl<'b> Session<'_, 'b> {
             *story = Story { deviation_count: story.deviation_count, ..Story::of(&live, &deviations) };
             quiet::muted(|| story.explain(&mut live, explorer, &mut self.budget.allowance().meter()));
         }
+        story.unit = self.bound().unit(Distance { delays: trace.delays, deviations: story.deviation_count });
         path
     }
 

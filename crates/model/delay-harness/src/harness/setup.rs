@@ -145,6 +145,8 @@ pub(super) fn with_session<T: Send>(
             work,
             others: others.filter_map(|other| registry::by_name(other, seed)).collect(),
             expect: resolved.config.expect,
+            own_faults: resolved.own_faults,
+            requested_faults: resolved.requested_faults,
         };
         let explorer = match setup.own_explorer.filter(|own| own.name() == explorer) {
             Some(own) => own.make(seed),

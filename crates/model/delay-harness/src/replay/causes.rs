@@ -8,12 +8,13 @@ use delay_formats::{
     event::{FAULTS, Verb},
     verdict::Violation,
 };
-use std::collections::BTreeSet;
 
 /// The maximum number of hops from task to task that are followed.
 const HOPS_MAX: usize = 32;
 /// The maximum number of events that one hop looks back over: each may need a scan of all before it.
 const DISTANCE_MAX: usize = 1_000;
+/// The maximum number of events that count as a task's reaction to one message.
+const REACTIONS_MAX: usize = 2;
 
 /// One link of a chain, by the indices of its events.
 #[derive(Clone, Copy, Debug)]
@@ -32,12 +33,7 @@ impl Hop {
     }
 }
 
-/// The indices of the events that lead to a violation. Empty if no other task and no timeout had a part in it.
-pub(super) fn chain(events: &[Event], violation: &Violation) -> BTreeSet<usize> {
-    hops(events, violation).into_iter().flat_map(Hop::events).collect()
-}
-
-/// The links of that chain, from the violation backwards.
+/// The links of the chain that leads to a violation, from there backwards. Empty if no other task and no timeout had a part in it.
 pub(super) fn hops(events: &[Event], violation: &Violation) -> Vec<Hop> {
     let last_of = |process: &str| events.iter().rposition(|event| event.process == process);
     let ends: Vec<usize> = match violation {
@@ -66,13 +62,22 @@ pub(super) fn failing_task<'e>(events: &'e [Event], violation: &Violation) -> Op
     hops(events, violation).first().map(|hop| events[hop.from].process.as_str())
 }
 
-/// The announcement at which a monitor fails, or the last observation before an invariant fails. The task goes on to the end of its step.
+/// The announcement at which a monitor fails, or the last new value before an invariant fails. The task goes on to the end of its step.
 pub(super) fn rejected(events: &[Event], violation: &Violation) -> Option<usize> {
     match violation {
         Violation::Monitor { .. } => events.iter().rposition(|event| event.subject.is_rejected),
-        Violation::Invariant { .. } => events.iter().rposition(|event| event.action.verb.is_announcement()),
+        Violation::Invariant { .. } => {
+            (0..events.len()).rfind(|at| events[*at].action.verb.is_announcement() && !repeats_value(events, *at))
+        }
         _ => None,
     }
+}
+
+/// Whether the event at `at` observes the value that its name already has.
+fn repeats_value(events: &[Event], at: usize) -> bool {
+    let action = &events[at].action;
+    let has_same_name = |other: &&Event| other.action.verb == Verb::Observes && other.action.object == action.object;
+    action.verb == Verb::Observes && events[..at].iter().rfind(has_same_name).is_some_and(|it| it.action == *action)
 }
 
 /// The links of the chain that leads to one event, from there backwards.
@@ -137,6 +142,27 @@ pub(super) fn cause(before: &[Event], event: &Event) -> Option<usize> {
         verb => related.rfind(|(_, other)| verb.depends_on(other.action.verb)),
     };
     found.map(|(at, _)| at)
+}
+
+/// The receipt at `at` and what its task does about that message. The first send among those is followed for so many further `hops`.
+pub(super) fn effects_of(events: &[Event], at: usize, hops: usize) -> Vec<usize> {
+    let own = (at + 1..events.len()).take(DISTANCE_MAX).filter(|later| events[*later].process == events[at].process);
+    let is_telling = |later: &usize| {
+        let verb = events[*later].action.verb;
+        verb.is_send() || verb == Verb::WritesValue || verb.is_announcement() && !repeats_value(events, *later)
+    };
+    let reactions = own.take_while(|later| !events[*later].action.verb.is_receipt()).filter(is_telling);
+    let mut effects: Vec<usize> = [at].into_iter().chain(reactions.take(REACTIONS_MAX)).collect();
+    let send = effects.iter().find(|at| events[**at].action.verb.is_send()).filter(|_| hops > 0);
+    let receipt = send.and_then(|send| last_receipt(events, *send));
+    effects.extend(receipt.into_iter().flat_map(|receipt| effects_of(events, receipt, hops - 1)));
+    effects
+}
+
+/// The last receipt of the message that the event at `at` concerns. Only a duplicated message has several.
+pub(super) fn last_receipt(events: &[Event], at: usize) -> Option<usize> {
+    let message = events[at].subject.message?;
+    (at..events.len()).rfind(|it| events[*it].subject.message == Some(message) && events[*it].action.verb.is_receipt())
 }
 
 /// The step that sent the message which the event `at` receives or affects.

@@ -58,17 +58,25 @@ pub(super) fn find(
     let (listener, violation) = (objector(live)?, live.violation()?.clone());
     let at = causes::rejected(live.events(), &violation)?;
     let (earlier, rejected) = (announcements(&live.events()[..at]), (at, live.events()[at].clone()));
+    let is_foreign = |other: &usize| live.events()[*other].process != rejected.1.process;
+    let foreign: Vec<usize> = earlier.iter().copied().filter(is_foreign).collect();
     let runs = RUNS_MAX.min(STEPS_MAX / end.steps.max(1) as usize);
     let mut trials = Trials { live, explorer, meter, end, violation, listener, rejected };
-    let mut scan_by = |likeness: Likeness| scan(&earlier, runs, |withheld| trials.run(withheld, likeness));
-    let mut conflicts = scan_by(Violation::is_like);
-    // Some monitors also object to an incomplete history, such as an answer without its request. Only the message tells that apart.
-    if conflicts.is_empty() {
-        conflicts = scan_by(Violation::eq);
-    }
+    // Some monitors also object to an incomplete history, such as an answer without its request. The other tasks can be left out
+    // without that. If the conflict lies within the failing task, only the message may tell the two objections apart.
+    let scans: [(&[usize], Likeness); 3] =
+        [(&foreign, Violation::is_like), (&earlier, Violation::is_like), (&earlier, Violation::eq)];
+    let conflicts = scans
+        .into_iter()
+        .map(|(candidates, likeness)| {
+            let found = scan(candidates, runs, |withheld| trials.run(withheld, likeness));
+            found.into_iter().map(|nth| candidates[nth]).collect::<Vec<_>>()
+        })
+        .find(|conflicts| !conflicts.is_empty())
+        .unwrap_or_default();
     withhold(live, listener, &[]);
     let in_story = announcements(events);
-    Some(conflicts.into_iter().map(|nth| in_story[nth]).collect())
+    Some(conflicts.into_iter().map(|at| in_story[earlier.partition_point(|other| *other < at)]).collect())
 }
 
 fn announcements(events: &[Event]) -> Vec<usize> {

@@ -1,7 +1,7 @@
 //! The messages and announcements of a failing execution that a passing one does not have.
 
 use delay_core::live::event::Event;
-use delay_formats::event::Action;
+use delay_formats::event::{Action, Verb};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What the tasks of a passing execution have sent, received and announced. The set is empty if there is no such execution.
@@ -9,6 +9,33 @@ pub(super) struct Usual(BTreeSet<(String, Action)>);
 
 fn is_statement(Event { action, .. }: &Event) -> bool {
     action.verb.is_send() || action.verb.is_receipt() || action.verb.is_announcement()
+}
+
+/// An event of a failing execution that a passing one has only later, or not at all.
+#[derive(Clone, Copy, Debug)]
+pub struct Consequence {
+    /// The index of the event.
+    pub at: usize,
+    /// The virtual time at which the passing execution has it.
+    pub usual_time: Option<u64>,
+}
+
+/// The first such event among the `candidates`, which are indices of the `failing` events.
+pub(super) fn consequence(
+    failing: &[Event],
+    passing: &[Event],
+    candidates: impl Iterator<Item = usize>,
+) -> Option<Consequence> {
+    let is_telling = |event: &Event| {
+        let is_routine = matches!(event.action.verb, Verb::SeesTimer | Verb::HasSlept | Verb::ReadsClock | Verb::Joins);
+        event.user_site().is_some() && !is_routine && !event.is_fault() && !event.action.verb.is_panic()
+    };
+    candidates.filter(|at| is_telling(&failing[*at])).find_map(|at| {
+        let is_same = |other: &&Event| (&other.process, &other.action) == (&failing[at].process, &failing[at].action);
+        let usual_time =
+            passing.iter().filter(is_same).nth(failing[..at].iter().filter(is_same).count()).map(|it| it.now);
+        usual_time.is_none_or(|time| time > failing[at].now).then_some(Consequence { at, usual_time })
+    })
 }
 
 impl Usual {

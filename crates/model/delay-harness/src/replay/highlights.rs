@@ -18,6 +18,8 @@ const LAST_EVENTS: usize = 12;
 const REPETITIONS_MAX: usize = 3;
 /// How many of the messages that partitions and crashes have lost are shown.
 const LOSSES_MAX: usize = 4;
+/// The events of so many of the last deviations are shown before the chain of causes.
+const DEVIATIONS_MAX: usize = 4;
 /// How many equal events of one task are shown before any event that is less important.
 const COPIES_MAX: usize = 2;
 
@@ -25,9 +27,10 @@ impl Story {
     /// The indices of the events that are worth showing, the most important first. `is_own` tells the user's code from dependencies.
     pub(crate) fn highlights(&self, is_own: impl Fn(&Event) -> bool) -> Vec<usize> {
         let events = &self.events;
-        let (effects, causes) = self.distinct_hops();
+        let ((effects, causes), idle) = (self.distinct_hops(), self.idle_observations());
         let to_conflicts = self.hops_to_conflicts().flat_map(Hop::events).filter(|at| !self.conflicts.contains(at));
-        let (mut effects, mut announcements) = (effects.into_iter(), to_conflicts.chain(self.last_announcements()));
+        let (mut effects, mut announcements) =
+            (effects.into_iter(), to_conflicts.chain(self.last_announcements(&idle)));
         let (mut losses, mut unusual) = (self.losses().into_iter(), self.unusual.iter().copied());
         // The chain of causes, the announcements, the lost messages and the unusual events must not crowd each other out.
         let by_turns = std::iter::from_fn(|| {
@@ -36,10 +39,12 @@ impl Story {
             Some(next.into_iter().flatten().collect::<Vec<_>>()).filter(|next| !next.is_empty())
         });
         let mut seen = BTreeSet::new();
-        let mut highlights: Vec<_> = (events.iter().rposition(|it| it.action.verb != Verb::ReadsClock).into_iter())
+        let last = (0..events.len()).rfind(|at| events[*at].action.verb != Verb::ReadsClock && !idle.contains(at));
+        let mut highlights: Vec<_> = (last.into_iter())
             .chain(self.violation.as_ref().and_then(|violation| causes::rejected(events, violation)))
             .chain(self.conflicts.iter().copied())
             .chain(self.decisive())
+            .chain(self.late_inputs())
             .chain(self.lost_writes())
             .chain(self.first_lap())
             .collect();
@@ -50,7 +55,7 @@ impl Story {
             .chain(self.around_deviations())
             .chain(causes)
             .chain(self.last_events(is_own))
-            .filter(|at| seen.insert(*at))
+            .filter(|at| seen.insert(*at) && !idle.contains(at))
             .partition(|at| {
                 let Event { process, action, .. } = &events[*at];
                 let copies = copies.entry((process, action)).and_modify(|count| *count += 1).or_insert(1);
@@ -60,6 +65,37 @@ impl Story {
         seen.clear();
         highlights.retain(|at| seen.insert(*at));
         highlights
+    }
+
+    /// The observations that tell nothing: the value is the one that its name has already, or the name never has another.
+    fn idle_observations(&self) -> BTreeSet<usize> {
+        let (mut idle, mut names) = (BTreeSet::new(), BTreeMap::new());
+        for (at, Event { action, .. }) in
+            self.events.iter().enumerate().filter(|(_, it)| it.action.verb == Verb::Observes)
+        {
+            let (first, latest) = names.entry(&action.object).or_insert((at, &action.value));
+            if *latest == &action.value {
+                idle.insert(at);
+            } else {
+                idle.remove(first);
+                *latest = &action.value;
+            }
+        }
+        idle
+    }
+
+    /// Where the last deviations let a task go on late or out of order. A message comes with its send and the task's reaction.
+    fn late_inputs(&self) -> impl Iterator<Item = usize> {
+        let taken = self.deviations.iter().rev().take(DEVIATIONS_MAX).filter_map(|deviation| match &deviation.kind {
+            Kind::Pause(stall) => stall.before,
+            Kind::LateInput { taken, .. } => *taken,
+            Kind::Choice(at) => Some(*at),
+            Kind::Fault(_) | Kind::Recovery(_) | Kind::EarlyTimer(_) => None,
+        });
+        taken.flat_map(|at| match causes::send_of(&self.events, at) {
+            Some(send) => [causes::effects_of(&self.events, at, 0), vec![send]].concat(),
+            None => vec![at],
+        })
     }
 
     /// For each crash that loses writes to a store, the last of those writes.
@@ -74,7 +110,7 @@ impl Story {
         )
     }
 
-    /// The step that `why:` names with the event that it overtakes, and the faults with the sends and receipts of their messages.
+    /// The step that `why:` names with the event that it overtakes and its consequence, and the faults with the sends and receipts of their messages.
     fn decisive(&self) -> Vec<usize> {
         let events = &self.events;
         let first_of = |step| Some(events.partition_point(|event| event.step < step)).filter(|at| *at < events.len());
@@ -83,7 +119,16 @@ impl Story {
         let messages: Vec<_> = faults.iter().filter_map(|at| events[*at].subject.message).collect();
         let concerned =
             (0..events.len()).filter(|at| events[*at].subject.message.is_some_and(|it| messages.contains(&it)));
-        why.chain(faults).chain(concerned).filter(|at| *at < events.len()).collect()
+        let consequence = self
+            .consequence
+            .into_iter()
+            .flat_map(|it| [it.at].into_iter().chain(causes::hops_to(events, it.at).take(1).map(|hop| hop.effect)));
+        why.chain(consequence)
+            .chain(faults)
+            .chain(self.effects_of_faults())
+            .chain(concerned)
+            .filter(|at| *at < events.len())
+            .collect()
     }
 
     /// The first lost message of each kind whose sender or receiver later has a part in the chain of causes.
@@ -116,7 +161,7 @@ impl Story {
     /// The effects and the causes in the chain of causes, the latest first. Of the rounds of a retry loop only the last is kept.
     fn distinct_hops(&self) -> (Vec<usize>, Vec<usize>) {
         let events = &self.events;
-        let mut hops = self.violation.as_ref().map_or_default(|violation| causes::hops(events, violation));
+        let mut hops = self.hops();
         // What has led to a message is of interest too if a fault hits it.
         let sends =
             (0..events.len()).rev().filter(|at| events[*at].is_fault()).filter_map(|at| causes::send_of(events, at));
@@ -129,12 +174,14 @@ impl Story {
         (ends.first().copied().into_iter().chain(effects).collect(), causes)
     }
 
-    /// The last thing that each task has told monitors and invariants at each place in the code, the latest first.
-    fn last_announcements(&self) -> Vec<usize> {
+    /// The last new thing that each task has told monitors and invariants at each place in the code, the latest first.
+    fn last_announcements(&self, idle: &BTreeSet<usize>) -> Vec<usize> {
         let mut seen = BTreeSet::new();
         let is_last = |at: &usize| {
             let event = &self.events[*at];
-            event.action.verb.is_announcement() && seen.insert((&event.process, event.user_site().map(place)))
+            event.action.verb.is_announcement()
+                && !idle.contains(at)
+                && seen.insert((&event.process, event.user_site().map(place)))
         };
         (0..self.events.len()).rev().filter(is_last).collect()
     }

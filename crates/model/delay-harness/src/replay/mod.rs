@@ -7,7 +7,7 @@
 pub mod afterwards;
 mod causes;
 mod conflicts;
-mod contrast;
+pub mod contrast;
 pub mod deviations;
 mod highlights;
 pub mod incident;

@@ -54,6 +54,10 @@ pub struct Neighbour {
     pub difference: Option<[Event; 2]>,
     /// The index of the event, in both executions, that this one reacts to instead.
     pub overtaken: Option<usize>,
+    /// The step is the one that the explorer makes by itself.
+    pub is_default: bool,
+    /// The events, as far as a first look has run.
+    pub(super) events: Vec<Event>,
     /// `Passes` or `Cut`.
     pub ending: Ending,
 }
@@ -220,7 +224,9 @@ impl<'t, 'b, 'm> Neighbours<'t, 'b, 'm> {
         let ending = if self.live.status() == Status::Finished { Ending::Passes } else { self.run_on(at)? };
         let different = first_difference([events, &own_events], step);
         let overtaken = different.as_ref().and_then(|(at, _)| causes::cause(&own_events[..*at], &own_events[*at]));
-        Some(Neighbour { step, difference: different.map(|(_, events)| events), overtaken, ending })
+        let difference = different.map(|(_, events)| events);
+        let is_default = at.deviations.last().is_none_or(|last| last.step + 1 < at.steps);
+        Some(Neighbour { step, difference, overtaken, is_default, events: own_events, ending })
     }
 
     /// The ending of an execution that a first look has cut, if it ends well.

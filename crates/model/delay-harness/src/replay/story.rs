@@ -4,7 +4,7 @@ use super::{
     afterwards::{self, Blocked},
     causes::{self, Hop},
     conflicts,
-    contrast::Usual,
+    contrast::{self, Consequence, Usual},
     deviations::{self, Kind},
     interventions,
     neighbours::{Ending, Neighbour, Neighbours},
@@ -15,8 +15,9 @@ use delay_explorers::{
     search::{budget::Meter, execution::driven::Position},
 };
 use delay_formats::{
-    event::{self, FAULTS},
+    event::{self, FAULTS, Mark},
     report::Report,
+    settings::fault::Faults,
     trace::notes::{MonitorState, Notes},
     verdict::{Deviation, Violation},
 };
@@ -36,6 +37,8 @@ pub struct Story {
     pub explanation: Option<String>,
     /// The events, at least one for each step.
     pub events: Vec<Event>,
+    /// The index of the event at which the execution fails. A task goes on to the end of its step, so it need not be the last.
+    pub failing_event: Option<usize>,
     /// Where the execution leaves the explorer's order.
     pub turns: Vec<Turn>,
     /// The same as faults, stalls and early timers. One of these can take many turns.
@@ -50,6 +53,12 @@ pub struct Story {
     pub unusual: Vec<usize>,
     /// An execution that differs by one decision and does not fail.
     pub nearest: Option<Neighbour>,
+    /// What that decision has made possible.
+    pub consequence: Option<Consequence>,
+    /// How the test's `max_delays` measures the execution, if a report has to speak of that bound.
+    pub unit: Option<Unit>,
+    /// What is left of the test's budget of faults at the end.
+    pub faults_left: Faults,
     /// The first step in which time passes while a task could move.
     pub slow: Option<u64>,
     /// The body fails as soon as one of its `timeout`s has run out.
@@ -64,6 +73,15 @@ pub struct Story {
     pub failing: u32,
     /// How the monitors change.
     pub monitors: Vec<MonitorState>,
+}
+
+/// A measure of how far an execution is from the default schedule. A report uses only one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Unit {
+    /// The choices that were skipped.
+    Delays,
+    /// The faults, stalls and other choices, each of which counts once.
+    Deviations,
 }
 
 /// A deviation, and whether it matters.
@@ -85,21 +103,36 @@ impl Story {
             let process = live.label(live.path().get(deviation.step as usize)?.process);
             Some(Turn { deviation, process, without: None })
         });
-        let chain = violation
-            .as_ref()
-            .filter(|_| live.is_narrated())
-            .map_or_default(|violation| causes::chain(&events, violation));
-        Self {
+        let mut story = Self {
             is_timed_out: matches!(violation, Some(Violation::Panic { .. } | Violation::Error { .. }))
                 && has_body_timed_out(live),
+            failing_event: violation
+                .as_ref()
+                .and_then(|it| causes::rejected(&events, it).or(events.len().checked_sub(1))),
             violation,
             events,
             turns: turns.collect(),
-            chain,
             slow: live.world().ledger.first_slow_step(),
             monitors: live.monitor_states(),
+            faults_left: live.world().state.environment.faults_left(),
             ..Self::default()
+        };
+        if live.is_narrated() {
+            story.chain = story.hops().into_iter().flat_map(Hop::events).collect();
         }
+        story
+    }
+
+    /// The links of the chain of causes, from the violation backwards.
+    ///
+    /// The default schedule also has all that comes before the first deviation, so only the last link from there is kept.
+    pub(super) fn hops(&self) -> Vec<Hop> {
+        let mut hops = self.violation.as_ref().map_or_default(|violation| causes::hops(&self.events, violation));
+        let usual_steps = self.turns.first().map_or(0, |first| u64::from(first.deviation.step));
+        let ends: Vec<usize> =
+            hops.iter().map(|hop| hop.from).filter(|at| hops.iter().all(|it| it.cause != *at)).collect();
+        hops.retain(|hop| self.events[hop.from].step > usual_steps || ends.contains(&hop.from));
+        hops
     }
 
     /// The indices of the faults that the test has scripted on its links. Only those have a place in the code.
@@ -108,19 +141,45 @@ impl Story {
         (0..self.events.len()).filter(move |at| is_scripted(&self.events[*at]))
     }
 
+    /// What the messages that faults have duplicated or held back lead to, at their receivers and at the next task.
+    pub(super) fn effects_of_faults(&self) -> Vec<usize> {
+        let faults = (0..self.events.len()).filter(|at| self.events[*at].is_fault());
+        let receipts: BTreeSet<usize> = faults.filter_map(|at| causes::last_receipt(&self.events, at)).collect();
+        receipts.into_iter().flat_map(|at| causes::effects_of(&self.events, at, 1)).collect()
+    }
+
     /// The last links of the chains that lead to the conflicts.
     pub(super) fn hops_to_conflicts(&self) -> impl Iterator<Item = Hop> {
         self.conflicts.iter().flat_map(|at| causes::hops_to(&self.events, *at).take(CONFLICT_HOPS_MAX))
     }
 
-    /// What a diagram needs.
-    pub(crate) fn notes(&self) -> Notes {
-        let event =
-            |(at, event): (usize, &Event)| event::Event { sent: causes::sent_at(&self.events, at), ..event.into() };
+    /// The event with the index `at`, marked if it is the failure or one of its causes.
+    pub(crate) fn marked(&self, at: usize) -> event::Event {
+        let mark = (self.failing_event == Some(at)).then_some(Mark::Failure);
+        event::Event { mark, is_cause: self.chain.contains(&at), ..(&self.events[at]).into() }
+    }
+
+    /// The deviation that the step of the passing neighbour belongs to.
+    pub(crate) fn blamed(&self) -> Option<&deviations::Deviation> {
+        let step = self.nearest.as_ref()?.step;
+        let spans = |deviation: &&deviations::Deviation| match &deviation.kind {
+            Kind::Pause(stall) => stall.until.is_none_or(|until| step < until),
+            Kind::LateInput { taken, .. } => taken.is_none_or(|at| step < self.events[at].step),
+            _ => false,
+        };
+        let mut earlier = self.deviations.iter().filter(|deviation| deviation.step <= step);
+        earlier.clone().rfind(|deviation| deviation.step == step).or_else(|| earlier.rfind(spans))
+    }
+
+    /// What a diagram needs, with the report's paragraph `why:`.
+    pub(crate) fn notes(&self, why: Report) -> Notes {
         Notes {
             head: Report::from(&*self.violation.as_ref().map_or_default(Violation::to_string)),
+            why,
             chosen: self.turns.iter().map(|turn| turn.process.clone()).collect(),
-            events: self.events.iter().enumerate().map(event).collect(),
+            events: (0..self.events.len())
+                .map(|at| event::Event { sent: causes::sent_at(&self.events, at), ..self.marked(at) })
+                .collect(),
             monitors: self.monitors.clone(),
             deviations: None,
             passing: None,
@@ -165,8 +224,10 @@ impl Story {
         let faults = self.deviations.iter().filter(|it| matches!(it.kind, Kind::Fault(_) | Kind::Recovery(_)));
         let needed_faults: Vec<u64> =
             faults.map(|it| it.step).filter(|step| neighbours.needs_fault(&interventions, *step)).collect();
-        // The last deviation is the likeliest culprit. For a late input, that is the last step that overtakes the input.
-        let suspect = self.deviations.last().and_then(|last| match last.kind {
+        // The last deviation is the likeliest culprit. A recovery is a part of its fault. For a late input, the culprit is the last
+        // step that overtakes the input.
+        let last = self.deviations.iter().rfind(|it| !matches!(it.kind, Kind::Recovery(_))).or(self.deviations.last());
+        let suspect = last.and_then(|last| match last.kind {
             Kind::LateInput { .. } => Some(end.deviations.last()?.step),
             _ => Some(last.step as u32 - 1),
         });
@@ -177,6 +238,17 @@ impl Story {
         }
         self.mark_decisions(&needed_faults);
         self.mark_conflicts();
+        self.find_consequence();
+    }
+
+    /// Compares the causes that follow the blamed step with the passing neighbour.
+    fn find_consequence(&mut self) {
+        let Some(nearest) = &mut self.nearest else { return };
+        let first = self.events.partition_point(|event| event.step < nearest.step);
+        let passing = std::mem::take(&mut nearest.events);
+        // A hang has no chain of causes.
+        let candidates = self.chain.iter().copied().chain(self.effects_of_faults()).filter(|at| *at > first);
+        self.consequence = contrast::consequence(&self.events, &passing, candidates);
     }
 
     /// Adds the decisions that the failure needs to the chain, which has only followed messages and locks so far.

@@ -228,7 +228,7 @@ impl Context {
     /// The actor polls a future after another was pending. Had that one been ready, plain code between them might have seen it.
     pub fn polls_beside(&mut self) {
         self.hint(Hint::DoubtLazy);
-        if self.polling.left == Left::Untried {
+        if self.polling.left == Left::Untried && !self.polling.is_joining_handle {
             self.meets(Corner::Together);
         }
     }

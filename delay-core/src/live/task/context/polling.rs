@@ -35,6 +35,8 @@ pub struct Polling {
     pub is_in_place: bool,
     /// True if the task is in a branch of a `select!` that may poll any branch first.
     pub is_shuffled: bool,
+    /// True while a `join!` polls a task's handle, so that no code of the user's runs before the handle's op.
+    pub is_joining_handle: bool,
     /// A `yield_now` has returned in it.
     pub has_yielded: bool,
     /// How often it has waited in std, and yielded its thread.

@@ -11,7 +11,7 @@ use super::{
     config::Expect,
     quiet,
     report::Report,
-    session::{Failure, Session},
+    session::{Failure, Session, Unconfirmed},
 };
 use delay_explorers::any::AnyExplorer;
 use delay_formats::{
@@ -31,6 +31,8 @@ pub(super) struct Inspected {
     pub(super) risk: Option<Failure>,
     /// Names the failures that are neither the report's nor the risk.
     pub(super) notes: Vec<String>,
+    /// The first failure that was neither confirmed nor ruled out. One with a trace is preferred.
+    pub(super) unconfirmed: Option<Unconfirmed>,
     pub(super) reach: Option<Reach>,
     /// Describes a task that never got a message through.
     pub(super) only_failures: Option<String>,
@@ -46,7 +48,8 @@ impl Session<'_, '_> {
         let initial = self.program;
         let passed_at_first = self.passes_by_default(&initial, explorer) == Some(true);
         let report = self.explore(explorer);
-        let notes = self.notes_on_other_failures(&report);
+        let notes = self.notes_on_other_failures();
+        let unconfirmed = self.unconfirmed.iter().min_by_key(|it| it.trace.is_none()).cloned();
         let risk = self.risks.smallest.take();
         let keeps_state =
             passed_at_first && report.is_failure() && self.passes_by_default(&initial, explorer) == Some(false);
@@ -73,6 +76,7 @@ impl Session<'_, '_> {
             report,
             risk,
             notes,
+            unconfirmed,
         })
     }
 }

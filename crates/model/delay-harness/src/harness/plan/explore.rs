@@ -10,15 +10,11 @@ use crate::{
 use delay_core::live::{inputs, native::platform};
 use delay_explorers::any::AnyExplorer;
 use delay_formats::{
-    coverage::{OutOfMemory, count},
+    coverage::{Corner, OutOfMemory},
     limits,
     settings::fault::Kind,
     verdict::Stop,
 };
-use std::collections::BTreeSet;
-
-/// How many unconfirmed failures a note names.
-const TITLES_MAX: usize = 3;
 
 impl Session<'_, '_> {
     pub(in crate::harness) fn explore(&mut self, explorer: &AnyExplorer) -> Report {
@@ -26,6 +22,16 @@ impl Session<'_, '_> {
         let mut report = super::run(self, explorer);
         let (Stop::Found(finding), Some(first)) = (report.stop.clone(), report.failure.clone()) else {
             report.coverage.out_of_memory = (report.stop == Stop::Memory).then(|| self.out_of_memory()).flatten();
+            let requested = Kind::ALL.into_iter().filter(|kind| self.requested_faults.left(*kind) > 0);
+            report.coverage.totals.requested_faults = requested.map(Kind::bit).sum();
+            if report.stop == Stop::Exhausted {
+                // The flag's faults count as applied only if there was something for them to happen to.
+                let totals = &mut report.coverage.totals;
+                totals.possible_faults &= totals.met_faults | !totals.requested_faults;
+            }
+            if !self.unconfirmed.is_empty() {
+                report.coverage.totals.corners |= Corner::Unconfirmed.bit();
+            }
             let impossible = self.impossible(&report);
             if self.settings.shard.is_whole() {
                 report.stop = impossible.map_or(report.stop, Stop::Impossible);
@@ -46,25 +52,11 @@ impl Session<'_, '_> {
         Report { failure: Some(failure), ..report }
     }
 
-    /// Names the failures that samples have found, and that neither the `report` nor the risk shows.
-    pub(in crate::harness) fn notes_on_other_failures(&self, report: &Report) -> Vec<String> {
+    /// Names the failures beyond the bound that the risk does not show.
+    pub(in crate::harness) fn notes_on_other_failures(&self) -> Vec<String> {
         let risk = self.risks.smallest.as_ref();
         let others = self.risks.distinct.iter().filter(|other| !risk.is_some_and(|it| it.violation.is_like(other)));
-        let mut notes: Vec<_> =
-            others.map(|other| format!("another failure is beyond `max_delays`: {}", other.title())).collect();
-        // A search that has visited every state has ruled these failures out.
-        if !report.is_failure() && !report.is_complete() {
-            let samples = count(self.unconfirmed.len() as u64, "sample");
-            let titles: BTreeSet<_> = self.unconfirmed.iter().collect();
-            let titles: Vec<_> = titles.into_iter().take(TITLES_MAX).map(String::as_str).collect();
-            notes.extend((!titles.is_empty()).then(|| {
-                format!(
-                    "{samples} failed, but not when repeated with all of tokio's rules, so the failure may not be real:\n  {}",
-                    titles.join("\n  ")
-                )
-            }));
-        }
-        notes
+        others.map(|other| format!("another failure is beyond `max_delays`: {}", other.title())).collect()
     }
 
     /// Where the memory has gone; none if it was `max_cache` that stopped the search. The search is freed by now, so what stays is the program's.
@@ -98,10 +90,10 @@ impl Session<'_, '_> {
         if !outcome.stop.is_end() && !outcome.coverage.passes_by_baseline(&outcome.stop) {
             return None;
         }
-        let (faults, totals) = (self.program.options.faults, &outcome.coverage.totals);
+        let (faults, totals) = (self.own_faults, &outcome.coverage.totals);
         // Where not everything was seen, a message may still come that something can happen to.
         let had = if outcome.stop == Stop::Exhausted { totals.met_faults } else { totals.possible_faults };
-        let is_idle = |kind: &Kind| faults.left(*kind) > 0 && had & 1 << *kind as u8 == 0;
+        let is_idle = |kind: &Kind| faults.left(*kind) > 0 && had & kind.bit() == 0;
         if let Some(kind) = Kind::ALL.into_iter().find(is_idle) {
             return Some(format!("faults({} = ..) can never happen: {}", kind.name(), missing(kind)));
         }

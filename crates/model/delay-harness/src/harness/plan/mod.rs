@@ -5,10 +5,12 @@
 //! - `explore.rs` starts a search and completes its report. `pin.rs` does the same for a trace that the user has committed.
 //! - `warm_up.rs` runs the first execution, which decides which strategies run.
 //! - `refine.rs` restarts a search when the program breaks an assumption that made the search cheap, such as that it reads no clock.
+//! - `doubted.rs` looks for a failure again after such a restart, so that it is not lost.
 //! - `risk.rs` judges a failure that needs more than `max_delays` delays.
 //! - `closing.rs` has the checks that follow a search without a finding.
 
 mod closing;
+mod doubted;
 mod explore;
 pub(super) mod pin;
 mod refine;
@@ -17,7 +19,7 @@ mod warm_up;
 
 use super::{
     report::Report,
-    session::{Failure, Session, Work},
+    session::{Failure, Session, Unconfirmed, Work},
 };
 use delay_core::{
     live::{Options, has_ever_returned},
@@ -28,7 +30,7 @@ use delay_explorers::{
     search::{
         self, Outcome,
         exhaustive::concolic,
-        liveness::hang,
+        liveness::{dead_end::is_tangled, hang},
         saved::{Keep, Saved},
         strategies::{self, Ended, Part, Resources},
         surveys::scout::Splitter,
@@ -39,7 +41,8 @@ use delay_formats::{
     settings::{Algorithm, Cache, Reduction, Settings, Shard},
     verdict::{Conclusion, Stop, Violation},
 };
-use refine::{Change, Doubted};
+use doubted::Doubted;
+use refine::Change;
 use risk::Judged;
 use std::{cell::RefCell, mem};
 use warm_up::WarmUp;
@@ -58,6 +61,8 @@ struct Run<'r, 's, 'b> {
     cache: Cache,
     jobs: u32,
     doubted: Option<Doubted>,
+    /// The failure of a sample, while one with fewer delays is judged in its place. It is next if tokio cannot show that one.
+    displaced: Option<Ended>,
     /// Splits were added for a doubted finding after a survey of its path alone. A new search needs the full survey first.
     is_survey_due: bool,
     /// The search that has found nothing, and how many closing checks have followed it.
@@ -104,6 +109,7 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
             explorer,
             from: None,
             doubted: None,
+            displaced: None,
             is_survey_due: false,
             searched: None,
             checks_done: 0,
@@ -114,6 +120,10 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
     /// Goes on under the present assumptions, until the test has a result or one of them is refuted.
     fn attempt(&mut self) -> Result<Outcome, Refuted> {
         if let Some(outcome) = self.retrace() {
+            return self.judge(outcome);
+        }
+        if let Some(Ended { outcome, options }) = self.displaced.take() {
+            self.session.program.options = options;
             return self.judge(outcome);
         }
         if self.searched.is_none() {
@@ -128,6 +138,10 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
             totals.merged_ops |= !totals.lacks.is_empty();
             if self.session.settings.cache != self.cache {
                 totals.beyond_learning |= LiveOnlyReason::Differences.bit();
+            }
+            // A search that has visited every state has ruled its own failures out, but not those of the closing checks.
+            if outcome.stop == Stop::Exhausted && outcome.coverage.is_complete(&Stop::Exhausted) {
+                self.session.unconfirmed.clear();
             }
             self.base = Options { premises_are_given: true, ..self.session.program.options };
             self.searched = Some(outcome);
@@ -185,13 +199,19 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
                 strategies::search(program, explorer, &Settings { jobs: 1, ..settings }, facts, resources, judge);
             ended = Some(again).filter(|again| !again.outcome.stop.is_open()).unwrap_or(ended);
         }
-        if self.resources.parts.has(Part::FewDelays) && self.may_have_simpler_failure(&ended.outcome) {
-            ended =
-                strategies::find_with_few_delays(program, explorer, &settings, facts, &self.resources).unwrap_or(ended);
+        if self.resources.parts.has(Part::FewDelays)
+            && self.may_have_simpler_failure(&ended.outcome)
+            && let Some(simpler) =
+                strategies::find_with_few_delays(program, explorer, &settings, facts, &self.resources)
+        {
+            // The next search draws other samples, whereas the baseline and the sweep would reach their failure again.
+            let is_sample = |ended: &Ended| ended.outcome.stop.finding().is_some_and(|it| is_tangled(&it.deviations));
+            self.displaced = Some(mem::replace(&mut ended, simpler)).filter(is_sample);
         }
         let Judged { risks, unconfirmed } = judged.into_inner();
         self.session.risks = risks;
-        self.session.unconfirmed.extend(unconfirmed.into_iter().chain(self.resources.unconfirmed.drain(..)));
+        let unrepeated = self.resources.unconfirmed.drain(..).map(|title| Unconfirmed { title, trace: None });
+        self.session.unconfirmed.extend(unconfirmed.into_iter().chain(unrepeated));
         self.resources.restarts += 1;
         let Ended { outcome, options } = ended;
         (self.session.program.options, self.session.budget) = (options, self.resources.budget);

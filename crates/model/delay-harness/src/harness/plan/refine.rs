@@ -11,16 +11,13 @@
 //!
 //! Invariants: only [`Run::assume`] changes an assumption; a search that begins anew has given one up, and a program has finitely many.
 
-use super::{Run, warm_up::WarmUp};
-use crate::harness::{checkpoint::Checkpoint, config::Expect, quiet, session::Recorded};
+use super::{Run, doubted::Doubted, warm_up::WarmUp};
+use crate::harness::{checkpoint::Checkpoint, config::Expect, session::Recorded};
 use delay_core::{
     live::{Options, statics},
     world::assume::Refuted,
 };
-use delay_explorers::search::{
-    Context, Outcome, Program,
-    surveys::{retrace::Lead, scout},
-};
+use delay_explorers::search::{Outcome, surveys::scout};
 use delay_formats::{
     coverage::{Corner, Coverage},
     limits,
@@ -48,13 +45,6 @@ pub(super) enum Change {
     Unwatched,
     /// `max_delays` no longer holds.
     Unbounded,
-}
-
-/// A finding that tokio may not be able to show, until it is found again with more splits.
-pub(super) struct Doubted {
-    lead: Option<Lead>,
-    title: String,
-    coverage: Coverage,
 }
 
 impl Run<'_, '_, '_> {
@@ -86,7 +76,8 @@ impl Run<'_, '_, '_> {
         }
     }
 
-    fn changed(&mut self, mut options: Options, change: &Change) -> Options {
+    /// The `options` after a change.
+    pub(super) fn changed(&mut self, mut options: Options, change: &Change) -> Options {
         let mut context = self.session.context(self.explorer, &self.session.budget);
         context.program.options = options;
         let splitter = &mut self.resources.splitter;
@@ -238,54 +229,18 @@ impl Run<'_, '_, '_> {
             self.assume(&Change::Doubt(doubts));
         }
         if self.session.program.options.splits != before.options.splits {
-            let lead = quiet::muted(|| Lead::of(before, explorer, &finding));
-            self.doubted = Some(Doubted { lead, title: finding.violation.title(), coverage: coverage.clone() });
+            self.doubted = Some(Doubted { finding, options: before.options, coverage: coverage.clone() });
             return Err(Refuted);
         }
         self.failure = Some(failure);
         Ok(finding.into())
     }
 
-    /// The finding that was in doubt, again: a search from the start might take long to come there. If it is gone, the search begins anew.
-    pub(super) fn retrace(&mut self) -> Option<Outcome> {
-        let Doubted { lead, title, coverage } = self.doubted.take()?;
-        let found = lead.and_then(|lead| self.follow(&lead));
-        // A systematic strategy reaches a real failure again, but the next search draws other samples.
-        self.session.unconfirmed.extend((found.is_none() && coverage.probed > 0).then_some(title));
-        if found.is_none() && self.searched.is_none() {
-            self.catch_up_on_survey();
-            self.assume(&Change::Split(coverage.totals.lacks));
-        }
-        found.map(|finding| Outcome { coverage, stop: finding.into() })
-    }
-
     /// Runs the full survey, if a doubted finding has put it off.
-    fn catch_up_on_survey(&mut self) {
+    pub(super) fn catch_up_on_survey(&mut self) {
         if std::mem::take(&mut self.is_survey_due) {
             let found = self.resources.splitter.survey(&self.session.context(self.explorer, &self.session.budget));
             self.assume(&Change::Split(found));
         }
-    }
-
-    fn follow(&mut self, lead: &Lead) -> Option<Finding> {
-        let (program, explorer, extended) = (self.session.program, self.explorer, self.session.budget.extended());
-        let follow = |program: Program<'_>| quiet::muted(|| lead.follow(program, explorer, &extended));
-        // An eager future takes what is ready at once. Only a step before its poll keeps the order that lazy ones had.
-        let (splits, mut stepwise) = (program.options.splits, program);
-        stepwise.options.splits = splits.everywhere(Class::Attempt);
-        let is_other = splits.has_class(Class::Poll) && stepwise.options.splits != splits;
-        follow(program)
-            .or_else(|| {
-                let found = is_other.then(|| follow(stepwise))??;
-                self.assume(&Change::Split(Splits::NONE.everywhere(Class::Attempt)));
-                Some(found)
-            })
-            .or_else(|| {
-                scout::look_near(
-                    &Context { program, ..self.session.context(explorer, &extended) },
-                    &lead.path,
-                    &lead.violation,
-                )
-            })
     }
 }

@@ -5,16 +5,18 @@
 use super::{Run, warm_up::WarmUp};
 use crate::{
     harness::{
+        bound::Distance,
         config::Expect,
-        session::{Failure, Risks, Session, Standing},
+        quiet,
+        session::{Failure, Risks, Session, Standing, Unconfirmed},
     },
-    replay::minimise::ExactSearch,
+    replay::minimise::{ExactSearch, deviation_count},
 };
 use delay_core::live::Options;
 use delay_explorers::{
     any::AnyExplorer,
     search::{
-        Outcome,
+        Outcome, Program,
         strategies::{Ended, Judgement},
     },
 };
@@ -25,7 +27,7 @@ pub(super) const MINIMISED_MAX: u32 = 32;
 /// What the judge has found during one search. The search's session gets these afterwards.
 pub(super) struct Judged {
     pub(super) risks: Risks,
-    pub(super) unconfirmed: Vec<String>,
+    pub(super) unconfirmed: Vec<Unconfirmed>,
 }
 
 /// Ends the search if the failure is real, and is pinned or within the bound after minimising. Other failures go into `judged`.
@@ -42,10 +44,13 @@ pub(super) fn judge(
         _ if session.expect == Expect::Fail => return Judgement::EndSearch(Box::new(ended)),
         Some(Standing::Pinned) => return Judgement::EndSearch(Box::new(ended)),
         Some(Standing::Accepted) => return retry,
-        _ if risks.minimised >= MINIMISED_MAX => return Judgement::EndSamples,
+        // A single fault is within the bound before it is minimised, so the limit does not apply to its failure.
+        _ if risks.minimised >= MINIMISED_MAX && !is_within_bound(&session, explorer, &ended) => {
+            return Judgement::EndSamples;
+        }
         Some(Standing::New) | None => {}
     }
-    session.budget = session.budget.renewed();
+    (session.budget, session.unconfirmed) = (session.budget.renewed(), Vec::new());
     // The trace of a later failure must not replace the trace of the smallest failure.
     let on_failure = if risks.smallest.is_none() { session.on_risk } else { &|_: &Failure| {} };
     (session.program.options, session.on_failure) = (ended.options, on_failure);
@@ -53,7 +58,7 @@ pub(super) fn judge(
     let settled = run.settle(ended.outcome);
     let options = Options { patience: u64::MAX, ..run.base };
     let (Some(Outcome { coverage, stop }), Some(failure)) = (settled, run.failure) else {
-        unconfirmed.extend(violation.map(|violation| violation.title()));
+        unconfirmed.append(&mut session.unconfirmed);
         // If the assumptions are the same, the next failure is probably lost in the same way, so this attempt counts too.
         risks.minimised += u32::from(options == ended.options);
         return Judgement::Retry(Box::new(options));
@@ -80,6 +85,15 @@ pub(super) fn judge(
         (session.on_risk)(risk);
     }
     retry
+}
+
+/// Whether the failure that has `ended` a turn is within the test's bound as it stands.
+fn is_within_bound(session: &Session<'_, '_>, explorer: &AnyExplorer, ended: &Ended) -> bool {
+    ended.outcome.stop.finding().is_some_and(|finding| {
+        let program = Program { options: ended.options, ..session.program };
+        let deviations = quiet::muted(|| deviation_count(&program, explorer, finding));
+        session.bound().includes(Distance { delays: finding.delays().into(), deviations })
+    })
 }
 
 impl Run<'_, '_, '_> {

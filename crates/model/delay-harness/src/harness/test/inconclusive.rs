@@ -3,20 +3,36 @@
 use super::{Ended, Run, finished};
 use crate::harness::{
     config::{Config, Expect, Inconclusive},
-    report::Report,
+    inspect::Inspected,
+    session::Unconfirmed,
     warn,
 };
 use delay_formats::{
     coverage::{Corner, Doubt, Summary},
     profile,
-    protocol::{ErrorKind, Verdict},
+    protocol::{ErrorKind, Verdict, quoted, suggested},
     verdict::Stop,
 };
 
 impl Run<'_, '_> {
-    /// `only_failures` describes a task that never got a message through.
-    pub(super) fn found_nothing(&self, report: &Report, config: &Config, only_failures: Option<&str>) -> Ended {
+    /// Saves the trace of a failure that is not confirmed. Returns the lines that name the failure and its replay.
+    fn unconfirmed(&self, Unconfirmed { title, trace }: &Unconfirmed) -> String {
+        let file = self.trace_file().with_extension("unconfirmed.trace");
+        let replay = trace
+            .as_ref()
+            .filter(|trace| self.save(trace, &file))
+            .map(|_| format!("\n  replay it with: {}", suggested(&format!("replay {}", quoted(&self.shown(&file))))));
+        format!("\n  {title}{}", replay.unwrap_or_default())
+    }
+
+    pub(super) fn found_nothing(&self, inspected: &Inspected, config: &Config) -> Ended {
+        let (report, only_failures) = (&inspected.report, inspected.only_failures.as_deref());
         let (name, mut coverage, mut summary) = (&self.name.path, report.sentences(), report.summary());
+        if let Some(failure) = inspected.unconfirmed.as_ref().filter(|_| report.coverage.has_met(Corner::Unconfirmed)) {
+            let lines = self.unconfirmed(failure);
+            summary.insert_str(summary.find('\n').unwrap_or(summary.len()), &lines);
+            coverage += &lines;
+        }
         let is_interrupted = report.stop == Stop::Interrupted;
         let is_out_of_time = report.stop == Stop::Time;
         if is_out_of_time && !delay_core::IS_OPTIMISED && !self.emitter.is_heard() {

@@ -18,10 +18,11 @@ use super::{
     quiet::{self, Prints},
     report::Report,
     schedule,
+    sentences::Sentences,
     session::{Failure, Shown, Standing, Work},
     setup::{OwnExplorer, Setup, unknown_explorer, with_session},
     unconfined::Unconfined,
-    warn,
+    warn, why,
 };
 use crate::replay::{Replayed, story::Story};
 use delay_core::live::{Body, statics};
@@ -37,7 +38,7 @@ use delay_formats::{
         REQUEST_ENV, Request, Started, Terms, TestRecord, VERSION, Verdict as VerdictEvent, quoted, suggested,
     },
     report::Row,
-    settings::{Algorithm, Limits},
+    settings::{Algorithm, Limits, fault::Kind},
     trace::{TestName, Trace, pin, text},
     verdict::{NONDETERMINISM, Stop, Violation, problem},
 };
@@ -170,7 +171,7 @@ pub(super) fn finished(verdict: VerdictEvent, report: Option<&Report>) -> Finish
 }
 
 fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
-    let (limits, budget, expect) = (resolved.settings().limits, resolved.budget(), resolved.config.expect);
+    let (limits, budget, expect) = (resolved.settings().limits, resolved.config.budget, resolved.config.expect);
     let own = limits.test_memory().saturating_add(memory::resident().unwrap_or(0));
     let terms = Terms::new(budget, limits.process_memory().min(own));
     Terms { budget_ms: Some(milliseconds(budget)), expects_failure: expect == Expect::Fail, error_if_open, ..terms }
@@ -180,6 +181,19 @@ fn terms(resolved: &Resolved, error_if_open: Option<ErrorKind>) -> Terms {
 fn insert_before_commands(rows: &mut Vec<Row>, trace: Option<&Path>, paragraph: impl IntoIterator<Item = Row>) {
     let at = trace.and(rows.iter().rposition(|row| *row == Row::BLANK)).unwrap_or(rows.len());
     rows.splice(at..at, paragraph);
+}
+
+/// The row that names the faults of a `failure` which only `--faults` allows, if it has any.
+fn requested_faults(failure: &Failure, resolved: &Resolved) -> Option<Row> {
+    let used = |kind| failure.trace.faults.left(kind).saturating_sub(failure.story.faults_left.left(kind));
+    let is_requested = |kind: &Kind| {
+        used(*kind) > resolved.own_faults.left(*kind) && used(*kind) <= resolved.requested_faults.left(*kind)
+    };
+    let budgets: Vec<_> =
+        Kind::ALL.into_iter().filter(is_requested).map(|it| format!("{} = {}", it.name(), used(it))).collect();
+    let text =
+        format!("this schedule needs `faults({})`, which only --faults allows, and not the test", budgets.join(", "));
+    (!budgets.is_empty()).then(|| Row::sentence("faults: ", text))
 }
 
 fn tell_progress(emitter: &Emitter, interrupted: &AtomicBool, elapsed: Duration, progress: &Progress) {
@@ -357,7 +371,7 @@ impl<'b> Run<'_, 'b> {
         let saved = AtomicBool::new(false);
         let path = || saved.load(Ordering::Relaxed).then_some(file.as_path());
         let on_failure = |failure: &Failure| {
-            saved.store(self.save(failure, &file), Ordering::Relaxed);
+            saved.store(self.save(&failure.trace, &file), Ordering::Relaxed);
             self.tell(failure, resolved, &format!("mode {}", resolved.config.mode.name()), path(), pins);
         };
         let standing = &|violation: &Violation| match pins.that_recorded(violation) {
@@ -366,7 +380,7 @@ impl<'b> Run<'_, 'b> {
             None => Standing::New,
         };
         let on_risk = |risk: &Failure| {
-            saved.store(self.save(risk, &file), Ordering::Relaxed);
+            saved.store(self.save(&risk.trace, &file), Ordering::Relaxed);
             self.announce_risk(risk, resolved, pins, path());
         };
         let is_resumed = checkpoint.is_some_and(Checkpoint::is_resumed);
@@ -404,7 +418,7 @@ impl<'b> Run<'_, 'b> {
 
     /// How the test ends after its search; a failure was saved in the file `path`.
     fn judged(&self, inspected: &Inspected, resolved: &Resolved, pins: &Pins, path: Option<&Path>) -> Ended {
-        let Inspected { report, risk, only_failures, difference, keeps_state, reach: _, notes: _ } = inspected;
+        let Inspected { report, risk, difference, keeps_state, .. } = inspected;
         if let Stop::Nondeterministic(divergence) = &report.stop {
             return self.nondeterministic(&divergence.to_string(), difference.clone(), Some(report));
         }
@@ -413,7 +427,7 @@ impl<'b> Run<'_, 'b> {
         }
         let expect = resolved.config.expect;
         let Some(failure) = &report.failure else {
-            let within_bound = self.found_nothing(report, &resolved.config, only_failures.as_deref());
+            let within_bound = self.found_nothing(inspected, &resolved.config);
             // A failing pin takes the place of a risk, as a failure within the bound does.
             let Some(risk) = risk.as_ref().filter(|_| pins.problem.is_none()) else { return within_bound };
             return self.judge_risk(within_bound, risk, resolved, pins, path);
@@ -464,15 +478,16 @@ impl<'b> Run<'_, 'b> {
     }
 
     /// Saves a failure at once: whatever happens while it is minimised, it is not lost. Returns whether it could.
-    fn save(&self, failure: &Failure, path: &Path) -> bool {
-        let (path, text) = (path.to_owned(), text::print(&failure.trace));
+    fn save(&self, trace: &Trace, path: &Path) -> bool {
+        let (path, text) = (path.to_owned(), text::print(trace));
         let saved = self.files.run(move || pin::save(&path, &text).map_err(io::Error::other));
         saved.map_err(|error| self.warn(error.to_string())).is_ok()
     }
 
     /// Saves what `cargo delay show` adds to a trace. It works without, so an error does not matter.
     fn save_notes(&self, trace: &Trace, story: &Story) {
-        let _ = story.notes().save(&self.trace_file().with_file_name(""), trace);
+        let notes = story.notes(why::rows(story, &Sentences::default()).into());
+        let _ = notes.save(&self.trace_file().with_file_name(""), trace);
     }
 
     /// Tells cargo-delay of a failure, saved in the file `path`, and returns the finding.
@@ -485,7 +500,8 @@ impl<'b> Run<'_, 'b> {
             });
             let bound = resolved.config.bound().reason_to_include(failure.distance());
             let reason = pin.or(bound.map(|reason| Row::sentence("bound: ", reason)));
-            let paragraph = reason.into_iter().flat_map(|reason| [Row::BLANK, reason]);
+            let paragraph =
+                reason.into_iter().chain(requested_faults(failure, resolved)).flat_map(|reason| [Row::BLANK, reason]);
             insert_before_commands(&mut finding.report.rows, path, paragraph);
         }
         // The command keeps only the last finding with each title. If a pin has reported the same bug,

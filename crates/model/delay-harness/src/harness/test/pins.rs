@@ -272,7 +272,7 @@ impl Run<'_, '_> {
 
     /// Saves a failure that the pin `name` does not replay exactly, in a file that the test's search does not overwrite.
     fn save_near(&self, name: &str, failure: &Failure) -> Option<PathBuf> {
-        Some(self.trace_file().with_file_name(format!("{name}.trace"))).filter(|file| self.save(failure, file))
+        Some(self.trace_file().with_file_name(format!("{name}.trace"))).filter(|file| self.save(&failure.trace, file))
     }
 
     fn fail(
