@@ -69,7 +69,7 @@ impl BuildKind {
         self.with_lines(!output.quiet && !stderr().is_terminal(), build)
     }
 
-    /// The same, with lines only if they are wanted.
+    /// Runs `build`. If `is_shown` is true, it prints progress lines that name this kind of build meanwhile.
     pub(crate) fn with_lines<T>(self, is_shown: bool, build: impl FnOnce() -> T) -> T {
         let work = match self {
             Self::Provisional | Self::Ordinary => "compiling your tests with delay's hooks",

@@ -18,7 +18,7 @@ fn flag_name(kind: Kind) -> String {
     kind.name().replace('_', "-")
 }
 
-/// Parses a text such as `drop=1`.
+/// Parses one `KIND=N` item of `--faults`, such as `drop=1`, which allows one dropped message in each schedule.
 pub(super) fn parse(text: &str) -> Result<FaultBudget, String> {
     let (name, most) = text.split_once('=').ok_or("expected a fault and a number, such as drop=1")?;
     let name = name.trim().replace('_', "-");

@@ -126,7 +126,7 @@ impl SearchArgs {
             checkpoint_every_ms: *checkpoint_every,
             resume: resume.then_some(true),
             inconclusive: inconclusive.clone(),
-            // The flag has kinds of both engines, so `UnchangedArgs` parses it.
+            // `--faults` applies to both delay tests and unchanged tests. It is declared once, in `UnchangedArgs`.
             faults: BTreeMap::new(),
             // The settings file can give each test another level.
             beyond_bound: None,

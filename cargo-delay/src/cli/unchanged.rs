@@ -40,10 +40,11 @@ pub(crate) struct UnchangedArgs {
     /// When timers may fire. This replaces the searches for the risks slow-tasks and cancellation.
     #[arg(long, value_enum)]
     pub(crate) time: Option<Time>,
-    /// Allow this many faults in one schedule, such as drop=1,crash=1. A delay test keeps a larger number of its own.
+    /// Allow this many faults in one schedule, such as drop=1,crash=1. If a delay test's attribute allows more, that number applies.
     ///
-    /// All tests also have duplicate, partition and partial-partition. Only delay tests have restart, reorder and delay, and only
-    /// unchanged tests have pause, io-error and kill. In a delay test, a node that crashes stays down unless you allow a restart.
+    /// The kinds drop, duplicate, crash, partition and partial-partition apply to all tests.
+    /// Only delay tests have restart, reorder and delay, and only unchanged tests have pause, io-error and kill.
+    /// In a delay test, a node that crashes stays down unless you allow a restart.
     #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = faults::parse, help_heading = SEARCH)]
     pub(crate) faults: Vec<FaultBudget>,
     /// The time that all tests share, after the build [default: 5m; with --budget, --samples or --race-requests, no limit].

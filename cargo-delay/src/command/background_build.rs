@@ -77,7 +77,7 @@ impl OptimisedBuild for BackgroundBuild<'_> {
                 "     Waiting for the optimised build, which takes a minute or two; the remaining tests then start again"
             );
         }
-        // This cargo is silent, so a terminal needs the lines too.
+        // The background build does not show cargo's own progress, so we print progress lines on a terminal too.
         BuildKind::Optimised.with_lines(!self.output.quiet, || {
             while !self.has_ended() && self.interrupt.wish() == Wish::GoOn {
                 thread::sleep(POLL);

@@ -14,7 +14,7 @@ use delay_harness::harness::failure;
 
 const CHECKER: Checker = Checker::new().budget(Duration::from_hours(1)).time(Time::Ordered);
 
-/// The report, with single spaces.
+/// Returns the failure report of `body` with each run of spaces collapsed, so that assertions do not depend on column widths.
 fn report<F: Future<Output = ()>>(checker: Checker, body: impl Fn() -> F + Send + Sync) -> String {
     let text = failure::report(&checker.check(body).failure.expect("it fails"), "found", None);
     text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n").collect()

@@ -8,7 +8,7 @@ pub(super) struct Row {
     pub(super) step: u64,
     /// The virtual time in nanoseconds. Only the notes have it.
     pub(super) now: u64,
-    /// The event is on the chain of causes that ends in the failure.
+    /// True if this event leads to the failure. The report marks such events with `>`.
     pub(super) is_cause: bool,
     /// Empty if no task did it.
     pub(super) actor: String,

@@ -47,7 +47,7 @@ pub struct Event {
     /// Present if the event stands out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mark: Option<Mark>,
-    /// The event is on the chain of causes that ends in the failure.
+    /// True if this event leads to the failure. The report marks such events with `>`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_cause: bool,
 }

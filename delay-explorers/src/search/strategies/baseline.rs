@@ -134,7 +134,7 @@ impl<'s, 'b> Strategy<'s, 'b> for Baseline<'b> {
         };
         let is_unlisted = is_new && ran.is_err();
         let steps = if ran.is_err() && candidates.last().is_some_and(|candidate| candidate.is_fault()) {
-            // If the search goes on, the harness has dealt with the candidate's failure.
+            // The candidate is removed although it failed, so that a search that continues does not report its failure again.
             runner.end_turn_with_any_fault(shared, ran).inspect(|_| _ = candidates.pop())
         } else {
             runner.end_turn(shared, ran)

@@ -56,7 +56,7 @@ pub(super) struct Step {
 pub(super) struct Collector<'c> {
     /// What the baseline has a deviation for, also from schedules with fewer splits.
     covered: &'c mut IdSet<u64>,
-    /// A fault is a candidate even if it costs more than `max_delays`.
+    /// If true, every allowed fault is tried, even one whose schedule needs more than `max_delays` delays.
     has_any_fault: bool,
     candidates: Vec<Candidate>,
 }

@@ -16,7 +16,8 @@ pub(crate) struct Cue {
     pub(crate) is_outcome: bool,
     /// The virtual time before the step.
     pub(crate) time: u64,
-    /// What the step does, if it is not a task's ordinary op. The number of such a choice changes with all others.
+    /// What the step does if it is not a task's ordinary operation, such as losing a message.
+    /// Another execution finds the step by this value, because its index depends on which other steps are possible.
     purpose: Option<Purpose>,
     /// The position of the choice among those with the same purpose.
     nth: usize,

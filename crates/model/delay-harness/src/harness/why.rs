@@ -22,7 +22,7 @@ pub(super) fn rows(story: &Story, sentences: &Sentences) -> Vec<Row> {
     };
     let mut rows =
         vec![sentences.labelled("why: ", &format!("{}; otherwise the test {outcome}", cause(story, nearest)))];
-    // The sentence names a fault in full, and the step that takes its place has nothing to do with it.
+    // If `why:` names a fault, the rows `here:` and `instead:` would only repeat it and show an unrelated step.
     let is_told = nearest.is_default && matches!(story.blamed(), Some(Deviation { kind: Kind::Fault(_), .. }));
     let difference = nearest.difference.iter().flatten().filter(|_| !is_told);
     for (label, event) in ["  here:     ", "  instead:  "].into_iter().zip(difference) {

@@ -56,7 +56,7 @@ pub struct Neighbour {
     pub overtaken: Option<usize>,
     /// The step is the one that the explorer makes by itself.
     pub is_default: bool,
-    /// The events, as far as a first look has run.
+    /// The events of this alternative execution. They may stop before the execution does.
     pub(super) events: Vec<Event>,
     /// `Passes` or `Cut`.
     pub ending: Ending,

@@ -75,7 +75,8 @@ pub struct Story {
     pub monitors: Vec<MonitorState>,
 }
 
-/// A measure of how far an execution is from the default schedule. A report uses only one.
+/// What a report counts when it says how much the failing schedule differs from the default one, as in "2 delays".
+/// Each report uses a single unit throughout.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unit {
     /// The choices that were skipped.

@@ -1,10 +1,15 @@
-//! Looks for a failure again after its search has got the splits that tell whether tokio can show it (`refine.rs`).
+//! Checks whether a failure that the model has found can also happen on tokio.
 //!
-//! The first try follows the events of the failing execution. A sample can have very many, so it is then minimised under the
-//! assumptions with which it has failed, and the second try follows that small execution. The third searches around it as around a
-//! pin, and the last follows it with a step for each op.
+//! For speed, a search first runs some of tokio's operations as one step. If a failure may depend on that, the harness splits those
+//! operations into the steps that tokio takes (`refine.rs`), and this module looks for the failure again:
 //!
-//! Invariant: the failure is then either confirmed, or ruled out by tokio's rules, or listed as [`Unconfirmed`].
+//! 1. It repeats the events of the failing execution in their order.
+//! 2. It minimises that execution under the old options, and repeats the events of the shorter one.
+//! 3. It searches the schedules that resemble the shorter execution.
+//! 4. It repeats the shorter execution with every operation split.
+//!
+//! If no attempt fails the test and tokio's rules do not exclude the failure, it is listed as [`Unconfirmed`] and the test cannot pass.
+//! A small systematic search makes only the first attempt, because starting it again soon reaches any real failure.
 
 use super::{Run, refine::Change};
 use crate::{
@@ -30,7 +35,7 @@ use delay_formats::{
     verdict::{Finding, Violation},
 };
 
-/// A systematic search with no more states than this soon reaches a real failure again after it has started anew.
+/// Up to this many states, repeating a systematic search is cheap enough to replace the later attempts.
 const FEW_STATES: u64 = 1 << 12;
 
 /// A finding that tokio may not be able to show, until it is found again with more splits.
@@ -42,12 +47,13 @@ pub(super) struct Doubted {
 }
 
 impl<'b> Run<'_, '_, 'b> {
-    /// The finding that was in doubt, again: a search from the start might take long to come there. If it is gone, the search begins anew.
+    /// Tries to reproduce the doubted failure directly, because a new search might take long to reach it.
+    /// Returns `None` if that does not succeed, and the caller then starts the search again.
     pub(super) fn retrace(&mut self) -> Option<Outcome> {
         let Doubted { finding, options, coverage } = self.doubted.take()?;
         let before = Program { options, ..self.session.program };
         let mut found = quiet::muted(|| Lead::of(before, self.explorer, &finding)).and_then(|lead| self.follow(&lead));
-        // A tangled execution is far easier to minimise before it has more steps.
+        // An execution that deviates often from the default schedule is much cheaper to minimise before its operations are split.
         let is_worth_minimising = is_tangled(&finding.deviations) && matches!(self.session.work, Work::Explore);
         if (found.is_none() || is_worth_minimising) && (coverage.probed > 0 || coverage.states > FEW_STATES) {
             let options = Options { premises_are_given: true, patience: u64::MAX, ..options };
@@ -64,7 +70,7 @@ impl<'b> Run<'_, '_, 'b> {
         found.map(|finding| Outcome { coverage, stop: finding.into() })
     }
 
-    /// Makes the last two tries for a `finding` of the program as it was `before`.
+    /// Makes attempts 3 and 4 to reproduce `finding`. `before` is the program with the options under which it first failed.
     fn confirm_or_rule_out(&mut self, before: &Program<'b>, finding: &Finding, lead: Option<&Lead>) -> Option<Finding> {
         let recorded = Session { program: *before, ..self.session.clone() }.record(self.explorer, finding);
         let trace = recorded.ok().map(|recorded| recorded.failure.trace);
@@ -84,7 +90,7 @@ impl<'b> Run<'_, '_, 'b> {
         found
     }
 
-    /// The failure of a `trace`, if it happens near the trace's incident under the present options.
+    /// Searches the schedules that resemble `trace` under the current options, and returns the first failure of any kind.
     fn search_around(&self, trace: &Trace) -> Option<Finding> {
         let mut program = self.session.program;
         (program.options.premises_are_given, program.options.patience) = (true, u64::MAX);

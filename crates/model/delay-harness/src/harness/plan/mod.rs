@@ -61,7 +61,7 @@ struct Run<'r, 's, 'b> {
     cache: Cache,
     jobs: u32,
     doubted: Option<Doubted>,
-    /// The failure of a sample, while one with fewer delays is judged in its place. It is next if tokio cannot show that one.
+    /// A sampled failure that was set aside for one with fewer delays. It is checked next if that one cannot happen on tokio.
     displaced: Option<Ended>,
     /// Splits were added for a doubted finding after a survey of its path alone. A new search needs the full survey first.
     is_survey_due: bool,
@@ -139,7 +139,8 @@ impl<'r, 's, 'b> Run<'r, 's, 'b> {
             if self.session.settings.cache != self.cache {
                 totals.beyond_learning |= LiveOnlyReason::Differences.bit();
             }
-            // A search that has visited every state has ruled its own failures out, but not those of the closing checks.
+            // A search that has visited every state without failing proves that its unconfirmed failures cannot happen.
+            // The list is cleared here because the checks that follow the search can add failures that this proof does not cover.
             if outcome.stop == Stop::Exhausted && outcome.coverage.is_complete(&Stop::Exhausted) {
                 self.session.unconfirmed.clear();
             }

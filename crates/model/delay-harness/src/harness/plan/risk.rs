@@ -44,7 +44,7 @@ pub(super) fn judge(
         _ if session.expect == Expect::Fail => return Judgement::EndSearch(Box::new(ended)),
         Some(Standing::Pinned) => return Judgement::EndSearch(Box::new(ended)),
         Some(Standing::Accepted) => return retry,
-        // A single fault is within the bound before it is minimised, so the limit does not apply to its failure.
+        // The limit saves minimising failures that exceed `max_delays`. One that needs only a single fault always counts, so it goes on.
         _ if risks.minimised >= MINIMISED_MAX && !is_within_bound(&session, explorer, &ended) => {
             return Judgement::EndSamples;
         }
