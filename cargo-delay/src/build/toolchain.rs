@@ -25,7 +25,7 @@
 //!   `bugs_in_unsafe_code_are_found_explained_and_pinned`.
 //! - Textual IR has one definition or call on a line. Used by: `unchanged/build/optimise.rs`. Check:
 //!   `a_hot_dependency_is_optimised_and_keeps_its_steps`.
-//! - rustc accepts the `-Z` flags in `UNOPTIMISED_ENGINE`. Used by: `model/watch/mod.rs`. Check: run-time: if rustc refuses one, the
+//! - rustc accepts the engine's `-Z` flags. Used by: `model/watch/engine.rs`. Check: run-time: if rustc refuses one, the
 //!   command warns and builds the engine at opt-level 2.
 //! - A library's metadata has a hash of each dependency, and no trace of a remapped path. Used by: `model/watch/reuse.rs`. Check:
 //!   `a_second_project_reuses_the_engine_unless_an_input_differs`.

@@ -156,7 +156,8 @@ impl<'a> Budget<'a> {
         Self { quarters: 3, ..*self }
     }
 
-    /// For the last steps of minimising a failure, and for explaining it: what is left of the time and an eighth more, which is a second at least.
+    /// The budget for one attempt to confirm or explain a failure, or for the last steps of minimising it.
+    /// It has the time that is left and another eighth of the budget, which is at least a second.
     #[must_use]
     pub fn allowance(&self) -> Self {
         let more = |time: Duration| time.max(self.elapsed()).saturating_add((time / 8).max(Duration::from_secs(1)));

@@ -9,6 +9,7 @@
 //! the passes of `passes.rs`. Coverage stays on, and the hooks skip its counters. The engine itself has no hooks, so it must not share
 //! instances of generic functions with other crates. By default, rustc shares them below optimisation level 2.
 
+mod engine;
 mod map;
 mod passes;
 mod probe;
@@ -40,17 +41,6 @@ pub(crate) const DIRECTORY_ENV: &str = "CARGO_DELAY_WATCH";
 
 /// For all crates under test. The hooks are an object of their own, which link-time optimisation would not see.
 const FLAGS: [&str; 2] = ["--cfg=delay_watched", "-Cprefer-dynamic=no"];
-/// The rustc flags for the engine at opt-level 0. The first keeps the engine's generic code apart from the code with hooks. The others inline small functions
-/// and drop std's checks of unsafe preconditions, which makes a search more than twice as fast and costs almost no compile time.
-const UNOPTIMISED_ENGINE: [&str; 5] = [
-    "-Zshare-generics=no",
-    "-Zinline-mir=yes",
-    "-Zmir-opt-level=2",
-    "-Zub-checks=no",
-    "-Cpasses=always-inline cgscc(inline,function(sroa,simplifycfg))",
-];
-/// The variable that lets a stable compiler accept [`UNOPTIMISED_ENGINE`].
-const UNSTABLE: [(&str, &str); 1] = [("RUSTC_BOOTSTRAP", "1")];
 const OVERRULED: [&str; 3] = ["-Clto", "-Clinker-plugin-lto", "--remap-path-prefix"];
 
 /// The paths and texts of the hooks. Two of the files are the simulator's.
@@ -68,7 +58,8 @@ pub(crate) fn applies(workspace: &Workspace, arguments: &CargoArgs) -> bool {
 /// Locks and prepares the directory of the build. The result makes the call of cargo.
 pub(super) fn prepare<'w>(workspace: &'w Workspace, arguments: &CargoArgs) -> Result<Wrapped<'w>, Error> {
     let passes: Vec<String> = passes::unoptimised().chain(passes::optimised()).collect();
-    let stamp = |_: &Path| format!("{:?}", (FLAGS, UNOPTIMISED_ENGINE, OVERRULED, READABLE, &passes, sources()));
+    let engine = (engine::UNOPTIMISED, engine::OPTIMISED);
+    let stamp = |_: &Path| format!("{:?}", (FLAGS, engine, OVERRULED, READABLE, &passes, sources()));
     let wrapped = Wrapped::lock(workspace, ".watched", DIRECTORY_ENV, stamp)?;
     for (name, text) in sources() {
         let path = wrapped.directory.join(name);
@@ -96,11 +87,9 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
     words.extend(FLAGS.into_iter().chain(READABLE).map(Into::into));
     words.extend(reuse::generated_sources_flag(&words));
     if !is_linked && ENGINE.into_iter().chain(SOLVER).any(|engine| engine == package) {
-        if !is_optimised(&words) {
-            return reuse::or_compile(directory, &words, || compile_unoptimised_engine(words.clone(), &package));
-        }
-        words.extend((!has(&words, "opt-level=3")).then(|| "-Copt-level=2".into()));
-    } else if is_optimised(&words) {
+        return reuse::or_compile(directory, &words, || engine::compile(words.clone(), &package));
+    }
+    if is_optimised(&words) {
         words.extend(required_analysis().into_iter().chain(passes::optimised().map(Into::into)));
         // rustc's own inliner runs before the hooks exist, except in an incremental build.
         if !has(&words, "incremental=") {
@@ -118,24 +107,6 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         map::save(directory, &words)?;
     }
     code
-}
-
-/// Compiles the engine at opt-level 0, or at opt-level 2 if the compiler refuses one of the unstable flags.
-fn compile_unoptimised_engine(mut words: Vec<OsString>, package: &str) -> io::Result<ExitCode> {
-    if accepts_unstable_flags(&words)? {
-        words.extend(UNOPTIMISED_ENGINE.map(Into::into));
-    } else {
-        eprintln!("warning: this compiler refuses an unstable flag, so {package} is optimised, which takes longer");
-        words.push("-Copt-level=2".into());
-    }
-    wrapper::run_compiler(&words, &UNSTABLE)
-}
-
-/// Whether the compiler of this call accepts [`UNOPTIMISED_ENGINE`].
-fn accepts_unstable_flags(words: &[OsString]) -> io::Result<bool> {
-    let probe =
-        Command::new(compiler(words)?).args(UNOPTIMISED_ENGINE).arg("--print=sysroot").envs(UNSTABLE).output()?;
-    Ok(probe.status.success())
 }
 
 /// The compiler of this call, without the wrappers before it.
@@ -203,20 +174,6 @@ mod tests {
         let lines = ["rustc", "rustc -C opt-level=s", "rustc -C opt-level=3 -Copt-level=0", "rustc -Copt-level=1"];
         let verdicts = lines.map(|line| is_optimised(&line.split(' ').map(OsString::from).collect::<Vec<_>>()));
         assert_eq!(verdicts, [false, true, false, true]);
-    }
-
-    #[test]
-    #[cfg(unix)]
-    fn the_engine_is_optimised_if_the_compiler_refuses_the_unstable_flags() {
-        let directory = tempfile::tempdir().unwrap();
-        let [wrapper, log] = ["wrapper", "log"].map(|name| directory.path().join(name));
-        fs::write(&wrapper, format!("echo \"$@\" > '{}'", log.display())).unwrap();
-        // The programs `true` and `false` stand for two compilers, behind a wrapper that logs its arguments.
-        for (compiler, flag) in [("true", &*UNOPTIMISED_ENGINE.join(" ")), ("false", "-Copt-level=2")] {
-            let words = vec!["sh".into(), wrapper.clone().into(), compiler.into()];
-            _ = compile_unoptimised_engine(words, "delay-core").unwrap();
-            assert_eq!(fs::read_to_string(&log).unwrap(), format!("{compiler} {flag}\n"));
-        }
     }
 
     #[test]

@@ -78,7 +78,7 @@ impl<'b> Run<'_, '_, 'b> {
             return Some(found);
         }
         // Only with a step for each op can every task be held where the failing execution has held it.
-        let (explorer, budget, all) = (self.explorer, self.session.budget.second_round(), Change::Split(Splits::ALL));
+        let (explorer, budget, all) = (self.explorer, self.session.budget.allowance(), Change::Split(Splits::ALL));
         let options = self.changed(self.session.program.options, &all);
         let exact = Program { options: Options { premises_are_given: true, patience: u64::MAX, ..options }, ..*before };
         let found = quiet::muted(|| lead?.follow(exact, explorer, &budget));
@@ -94,7 +94,7 @@ impl<'b> Run<'_, '_, 'b> {
     fn search_around(&self, trace: &Trace) -> Option<Finding> {
         let mut program = self.session.program;
         (program.options.premises_are_given, program.options.patience) = (true, u64::MAX);
-        let (mut search, mut meter) = (Search::new(trace), self.session.budget.second_round().meter());
+        let (mut search, mut meter) = (Search::new(trace), self.session.budget.allowance().meter());
         loop {
             let finding = quiet::muted(|| search.find(&program, self.explorer, &mut meter))?;
             // Any other failure counts too, unless it only says that the execution has no verdict.
@@ -105,7 +105,7 @@ impl<'b> Run<'_, '_, 'b> {
     }
 
     fn follow(&mut self, lead: &Lead) -> Option<Finding> {
-        let (program, explorer, budget) = (self.session.program, self.explorer, self.session.budget.second_round());
+        let (program, explorer, budget) = (self.session.program, self.explorer, self.session.budget.allowance());
         let follow = |program: Program<'_>| quiet::muted(|| lead.follow(program, explorer, &budget));
         // An eager future takes what is ready at once. Only a step before its poll keeps the order that lazy ones had.
         let (splits, mut stepwise) = (program.options.splits, program);
