@@ -71,10 +71,11 @@ impl CargoConfig {
         configured.map(|(_, value)| value.clone()).or_else(|| env::var_os(name))
     }
 
-    /// The directory that has the compiler's own std.
-    pub(crate) fn host_library_directory(&self) -> Option<Utf8PathBuf> {
-        let printed = Command::new(&self.rustc).arg("--print=target-libdir").output().ok()?.stdout;
-        Some(str::from_utf8(&printed).ok()?.trim_end().into())
+    /// The directory that has std for the target, or for the compiler's own platform if `is_for_host`.
+    pub(crate) fn std_directory(&self, is_for_host: bool) -> Option<Utf8PathBuf> {
+        let target = (!is_for_host).then(|| format!("--target={}", self.target));
+        let printed = Command::new(&self.rustc).arg("--print=target-libdir").args(target).output().ok()?.stdout;
+        Some(str::from_utf8(&printed).ok()?.lines().next()?.into())
     }
 
     /// The runner and its arguments; empty without one.

@@ -28,6 +28,7 @@ use cargo_metadata::{
     camino::{Utf8Path, Utf8PathBuf},
 };
 use std::{
+    cell::OnceCell,
     collections::BTreeMap,
     env,
     ffi::{OsStr, OsString},
@@ -99,12 +100,16 @@ pub(crate) fn binaries(
     is_wanted: impl Fn(&Package) -> bool,
 ) -> Vec<TestBinary> {
     let mut binaries = Vec::new();
+    let (for_target, for_host) = (OnceCell::new(), OnceCell::new());
     for artifact in &products.tests {
         // Only members are tested, and the metadata has all members.
         if let Some(package) = workspace.package(&artifact.package_id)
             && is_wanted(package)
         {
-            binaries.extend(test_binary(artifact, package, workspace, products));
+            let is_for_host = artifact.target.is_proc_macro();
+            let std_directory = if is_for_host { &for_host } else { &for_target }
+                .get_or_init(|| workspace.config.std_directory(is_for_host));
+            binaries.extend(test_binary(artifact, package, workspace, products, std_directory.as_deref()));
         }
     }
     for binary in &mut binaries {
@@ -191,6 +196,7 @@ fn test_binary(
     package: &Package,
     workspace: &Workspace,
     products: &Products,
+    std_directory: Option<&Utf8Path>,
 ) -> Option<TestBinary> {
     let path = artifact.executable.clone()?;
     let directory = package.manifest_path.parent()?.to_owned();
@@ -207,10 +213,8 @@ fn test_binary(
         variables.push((format!("CARGO_BIN_EXE_{}", program.target.name), path));
     }
     variables.extend(products.script_variables.get(&package.id.repr).cloned().unwrap_or_default());
-    // The unit tests of a procedural macro link std dynamically.
-    let std_directory = artifact.target.is_proc_macro().then(|| config.host_library_directory()).flatten();
-    let directories: Vec<_> = products.library_directories.iter().cloned().chain(std_directory).collect();
-    variables.push((LIBRARY_PATH.to_owned(), library_path(&path, &directories)));
+    variables.push((LIBRARY_PATH.to_owned(), library_path(&path, &products.library_directories, std_directory)));
+    variables.push(("CARGO".to_owned(), cargo_path()));
     let id = binary_id(&package.name, &artifact.target.name, &artifact.target.kind);
     Some(TestBinary { id, path, package: package.name.to_string(), config, directory, variables })
 }
@@ -258,11 +262,22 @@ fn package_variables(package: &Package, directory: &Utf8Path) -> Vec<(String, Os
     values.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
 }
 
-/// Where the binary at `path` finds its libraries: those of build scripts, then the profile's directory, then the inherited path.
-fn library_path(path: &Utf8Path, native: &[Utf8PathBuf]) -> OsString {
+/// The value of `CARGO`, which cargo sets to its own path. It is missing if the user has started `cargo-delay` directly.
+fn cargo_path() -> OsString {
+    let (name, directories) = (cargo(), env::var_os("PATH").unwrap_or_default());
+    let file = format!("cargo{}", env::consts::EXE_SUFFIX);
+    let found = env::split_paths(&directories).map(|directory| directory.join(&file)).find(|path| path.is_file());
+    found.filter(|_| name == "cargo").map_or(name, Into::into)
+}
+
+/// Where the binary at `path` finds its libraries, in cargo's order: the `built` directories, that of the profile, that of std, and
+/// the inherited path. A directory outside the profile's is only for the linker, and may hold stubs of the real libraries.
+fn library_path(path: &Utf8Path, built: &[Utf8PathBuf], std_directory: Option<&Utf8Path>) -> OsString {
     // A test binary is in PROFILE/build/PACKAGE/HASH/out.
     let profile = path.ancestors().nth(5);
-    let directories = native.iter().map(Utf8PathBuf::as_path).chain(profile);
+    let built =
+        built.iter().map(Utf8PathBuf::as_path).filter(|it| profile.is_some_and(|profile| it.starts_with(profile)));
+    let directories = built.chain(profile).chain(std_directory);
     let inherited = env::var_os(LIBRARY_PATH).unwrap_or_default();
     let all = directories.map(Into::into).chain(env::split_paths(&inherited));
     env::join_paths(all).unwrap_or_else(|_| OsStr::new(&inherited).to_owned())
@@ -297,10 +312,11 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn library_directories_come_before_what_was_set() {
-        let path = library_path(Utf8Path::new("/t/debug/build/ring/1/out/ring-1"), &["/native".into()]);
-        let all: Vec<_> = env::split_paths(&path).take(2).collect();
-        assert_eq!(all, ["/native", "/t/debug"].map(std::path::PathBuf::from));
+    fn the_library_path_is_that_of_cargo() {
+        let linked = ["/opt/stubs", "/t/debug/build/ring/2/out", "/t/other"].map(Utf8PathBuf::from);
+        let path = library_path("/t/debug/build/ring/1/out/ring-1".into(), &linked, Some("/std".into()));
+        let all: Vec<_> = env::split_paths(&path).take(3).collect();
+        assert_eq!(all, ["/t/debug/build/ring/2/out", "/t/debug", "/std"].map(std::path::PathBuf::from));
         assert_eq!(strip_kind(Utf8Path::new("native=/a=b")), "/a=b");
         assert_eq!(strip_kind(Utf8Path::new("/a=b")), "/a=b");
     }

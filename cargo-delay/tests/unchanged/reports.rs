@@ -93,3 +93,18 @@ async fn beside_a_signal_handler() {
     }
     assert!(SUM.load(SeqCst) == 2, "an update is lost");
 }
+
+#[test]
+fn shows_its_login() {
+    assert!(std::path::Path::new(&std::env::var("CARGO").unwrap()).is_file());
+    let (login, done) = (std::env::var("LOGIN").unwrap(), AtomicU8::new(0));
+    println!("logs in with {login}");
+    let finish = || done.store(done.load(SeqCst) + 1, SeqCst);
+    thread::scope(|scope| _ = [scope.spawn(finish), scope.spawn(finish)]);
+    assert!(done.into_inner() == 2, "{login} is refused");
+}
+
+#[test]
+fn never_passes() {
+    panic!("it is broken");
+}

@@ -20,6 +20,7 @@ mod plain_run;
 mod profile;
 mod saved_directory;
 mod saved_incident;
+mod secrets;
 mod server;
 mod session;
 mod sharing;

@@ -5,6 +5,7 @@
 
 use super::{
     connection::TemporaryDirectory,
+    secrets::SECRETS,
     server::{self, OUTPUT_BYTES_MAX, Server},
     session::Session,
     user_files::permission_note,
@@ -123,7 +124,8 @@ impl Session {
         let end = self.await_plain_run(command.spawn()?, patience, &printed)?;
         let last_reply = format!("\n{}\n", Reply::Exit(0));
         let execution = Execution::read(&mut BufReader::new(File::open(replies)?.chain(last_reply.as_bytes())))?;
-        let execution = Execution { output: fs::read(&output)?, ..execution.unwrap_or_default() };
+        let mut execution = Execution { output: fs::read(&output)?, ..execution.unwrap_or_default() };
+        SECRETS.hide_all_in(&mut execution.output);
         fs::remove_file(output)?;
         Ok(PlainRun { end: fs::read_to_string(refusal).map_or(end, Plain::Refused), execution })
     }

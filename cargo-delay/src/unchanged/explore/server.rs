@@ -5,6 +5,7 @@ use super::{
     gateway::Gateway,
     lazy_names::LazyNames,
     lookahead::Lookahead,
+    secrets::SECRETS,
     sharing,
     symptom::symptom,
     user_files::{self, UserFiles},
@@ -80,8 +81,8 @@ pub(super) fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
     }
     command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
-    // After a failure, proptest and insta would save files. A test that fails after it has changed the view is `OPEN`, and not a `FAIL`.
-    command.env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1").env("INSTA_UPDATE", "no");
+    // After a failure, insta would save a file. A test that fails after it has changed the view is `OPEN`, and not a `FAIL`.
+    command.env("INSTA_UPDATE", "no");
     command
 }
 
@@ -176,6 +177,7 @@ impl Server {
             self.files.begin()?;
             (self.ask(&binary, schedule, limits)?, self.files.reset()?)
         };
+        SECRETS.hide_in(&mut execution);
         execution.shortcuts.extend(execution.has(Fact::IsFromKeptStart).then_some(Shortcut::KeptStart));
         execution.shortcuts.extend(is_ahead.then_some(Shortcut::Cores));
         execution.shortcuts.extend((binary != self.job.binary).then_some(Shortcut::FastBuild));

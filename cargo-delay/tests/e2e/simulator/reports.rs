@@ -146,3 +146,29 @@ fn an_old_pin_is_migrated_in_memory_and_is_never_fixed_or_pruned() {
     project.delay(&["pin", "--prune"]).ends_with(0).says(&["Dormant"]);
     assert_eq!(fs::read_to_string(&pin).unwrap(), lost(&old));
 }
+
+#[test]
+fn a_backtrace_casts_no_doubt_on_a_test_that_always_fails() {
+    let mut command = TOLD.command(&["test", "-j1", "--budget", "1h", "never_passes"]);
+    command.env("RUST_BACKTRACE", "1");
+    TOLD.outcome(command).ends_with(100).says(&["it fails outside the simulator too"]);
+}
+
+#[test]
+fn a_test_gets_the_variables_of_cargo_test_and_no_report_shows_a_secret_among_them() {
+    let run = |words: &[&str]| {
+        let mut command = TOLD.command(words);
+        command.env("LOGIN", "opensesame").env_remove("CARGO");
+        TOLD.outcome(command)
+    };
+    let found = run(&["test", "-j1", "--budget", "1h", "--samples", "200", "shows_its_login"]).ends_with(100);
+    found.says_each(&["********** is refused", "logs in with **********"]).does_not_say("opensesame");
+    let trace = Project::trace("told", "signal_hook_registry__shows_its_login");
+    let saved = fs::read_to_string(&trace).unwrap();
+    assert!(saved.contains("********** is refused") && !saved.contains("opensesame"), "{saved}");
+    // Release 0.7 has saved the value itself.
+    for text in [saved.clone(), saved.replace("**********", "opensesame")] {
+        fs::write(&trace, text).unwrap();
+        run(&["replay", trace.to_str().unwrap()]).ends_with(0).says(&["as recorded"]).does_not_say("opensesame");
+    }
+}

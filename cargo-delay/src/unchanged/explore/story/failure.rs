@@ -5,6 +5,7 @@ use super::{
     page::Part,
     violation::{Explained, PANIC_IN, Violation, lines, without_duration},
 };
+use crate::unchanged::explore::secrets::SECRETS;
 use delay_binaries::code_map;
 use delay_driver::execution::{Execution, Failure, Outcome};
 use delay_sim::wire::{Event, Fact, Kind};
@@ -112,7 +113,8 @@ impl Story<'_> {
             let message = title.strip_prefix(PANIC_IN).and_then(|rest| rest.split_once(": ")).filter(|_| is_local);
             normalised(message.map_or(without_duration(title), |(_, message)| message))
         };
-        self.without_values().first().map(|(violation, _)| essence(&violation.saved())) == title.map(essence)
+        let title = title.map(|title| SECRETS.hidden_like(self.execution, title));
+        self.without_values().first().map(|(violation, _)| essence(&violation.saved())) == title.as_ref().map(essence)
     }
 
     /// The place and the message.

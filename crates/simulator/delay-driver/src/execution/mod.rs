@@ -3,6 +3,7 @@
 pub mod mismatch;
 pub(crate) mod outcome;
 pub(crate) mod request_names;
+pub mod secrets;
 pub(crate) mod signature;
 
 use crate::execution::{

@@ -23,8 +23,10 @@ const OUR_VARIABLES: [&str; 5] = ["CARGO", "INSTA_UPDATE", "INSTA_WORKSPACE_ROOT
 
 impl Sim {
     fn note_variable(&mut self, name: &str) {
+        self.scheduler.facts.push_new(Fact::FindsVariables, &name.to_owned());
         let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic());
-        if is_plain && frames::site().caller != 0 && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
+        let is_of_test = self.programs.child().is_none() && frames::site().caller != 0;
+        if is_plain && is_of_test && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
             self.scheduler.facts.push_new(Fact::ReadsVariables, &name.to_owned());
         }
     }
@@ -87,7 +89,7 @@ wrap! {
 
     fn getenv(sim, name: *const c_char) -> *mut c_char {
         let value = getenv::real(name);
-        if !value.is_null() && sim.programs.child().is_none() { sim.note_variable(&CStr::from_ptr(name).to_string_lossy()); }
+        if !value.is_null() { sim.note_variable(&CStr::from_ptr(name).to_string_lossy()); }
         value
     }
 

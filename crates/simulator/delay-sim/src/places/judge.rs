@@ -113,6 +113,12 @@ fn with_ending_of(path: &[u8], real: PathBuf) -> PathBuf {
     }
 }
 
+/// Whether proptest saves failing inputs at `path`. It reads them as under `cargo test`, but cannot add one. It would report that it has
+/// saved the input although the view is discarded, and a test that fails after it has changed the view is only `OPEN`.
+fn holds_regressions(path: &Path) -> bool {
+    path.iter().chain(path.extension()).any(|name| name == "proptest-regressions")
+}
+
 impl Judge {
     pub(crate) fn new(places: Places, has_children: fn() -> bool, tell: fn(Learned)) -> Self {
         let inverse = |(path, node): (&PathBuf, &Node)| match node {
@@ -179,6 +185,8 @@ impl Judge {
         if !access.creates
             && matches!(entry, Err(libc::ENOENT) | Ok(Some(Entry { kind: None, .. })))
             && self.is_in_build(path)
+            // std looks for this file of debug information whenever it prints a backtrace.
+            && !path.ends_with(b".dwp")
         {
             self.learn_path(Fact::MissesBuildPath, &path_of(path));
         }
@@ -189,6 +197,9 @@ impl Judge {
         if let Some(extent) = access.extent(&entry)
             && !self.allows_real_change(&entry, access.effect)
         {
+            if holds_regressions(&entry.path) {
+                return Err(Denial::Error(libc::EROFS));
+            }
             self.check_view(&entry, access.effect, extent)?;
             // The test may have inherited the descriptor, which then refers to the real file.
             if path.is_empty() && fs::read_link(format!("/proc/self/fd/{directory}")).is_ok_and(|it| it != entry.real) {

@@ -144,6 +144,10 @@ fn every_change_needs_a_copy_by_whatever_path() {
             (Signature::Unlink, "work/missing", 0, "made"),
             (Signature::Open, "/dev/null", flags_of_stream(b"w"), "made"),
             (Signature::Unlink, "home/cache/d", 0, "made"),
+            (Signature::Open, "work/data/a.proptest-regressions", O_RDONLY, "made"),
+            (Signature::Open, "work/data/a.proptest-regressions", APPEND, "error 30"),
+            (Signature::Mkdir, "work/proptest-regressions", 0, "error 30"),
+            (Signature::Mkdir, "run/tmp/proptest-regressions", 0, "made"),
         ],
     );
 }

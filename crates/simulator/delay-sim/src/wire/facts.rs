@@ -196,7 +196,9 @@ facts! {
     IsFromKeptStart = "is-from-kept-start",
     /// A task has panicked, and nobody has awaited the task. The list has the caller of that panic, or of all such panics.
     UnjoinedPanic: Vec<u32> = "unjoined-panic",
-    /// The names of the environment variables that the program has found set.
+    /// The names of the environment variables that any code of the test or of its programs has found set. Reports hide their values.
+    FindsVariables: Vec<String> = "finds-variables",
+    /// Those of them that the test's own code has led to, and that a replay may therefore need.
     ReadsVariables: Vec<String> = "reads-variables",
     /// An execution with too many branches does not report them.
     Branches: Vec<Branch> = "branches",

@@ -1,0 +1,251 @@
+//! Hides secrets in an [`Execution`] as soon as it is read, so that no report, trace, diagram or export can show them.
+//!
+//! A secret is the value of an environment variable that the test has read, or a credential in an HTTP header. Each of its bytes
+//! becomes an asterisk. That keeps all lengths, so positions in the output and the `Content-Length` of a message stay right.
+
+use super::Execution;
+use delay_sim::{scenario::Text, wire::Fact};
+use std::ops::Range;
+
+const MASK: u8 = b'*';
+
+/// A shorter value is more likely a setting than a secret, and would also match unrelated text.
+const SECRET_BYTES_MIN: usize = 8;
+
+/// A message can be cut or split in the middle of a secret. A part of at least this many bytes at either end of it is hidden too.
+const PART_BYTES_MIN: usize = 4;
+
+/// A variable whose name contains one of these words is always hidden. A test can get its value without asking for it by name, through
+/// `env::vars` or a child process.
+const SECRET_WORDS: [&str; 6] = ["TOKEN", "SECRET", "PASSWORD", "PASSWD", "CREDENTIAL", "KEY"];
+
+/// The names of the other variables of cargo, the toolchain and delay begin with these words. Their values are never hidden.
+const TOOL_PREFIXES: [&str; 7] = ["CARGO", "RUST_", "RUSTC", "RUSTFLAGS", "RUSTUP_", "INSTA_", "DELAY_"];
+
+/// The names of HTTP headers that hold credentials end with these words.
+const CREDENTIAL_HEADERS: [&str; 4] = ["authorization", "cookie", "-key", "-token"];
+
+/// An environment variable whose value may be a secret.
+#[derive(Debug)]
+struct Variable {
+    name: String,
+    has_secret_name: bool,
+    /// The value, and those of its parts that a program may show without the rest.
+    texts: Vec<String>,
+}
+
+impl Variable {
+    fn new(name: String, value: &str) -> Option<Self> {
+        let has_secret_name = SECRET_WORDS.iter().any(|word| name.to_ascii_uppercase().contains(word));
+        let is_of_tool = TOOL_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+        // `Debug` and JSON escape these characters, so only the text between them appears unchanged.
+        let pieces = value.split(|it: char| it.is_control() || it == '"' || it == '\\');
+        let mut texts: Vec<&str> = [value].into_iter().chain(pieces).chain(password_of_url(value)).collect();
+        texts.retain(|text| text.len() >= SECRET_BYTES_MIN);
+        texts.dedup();
+        let texts: Vec<String> = texts.into_iter().map(str::to_owned).collect();
+        (!texts.is_empty() && (has_secret_name || !is_of_tool)).then_some(Self { name, has_secret_name, texts })
+    }
+}
+
+fn password_of_url(url: &str) -> Option<&str> {
+    Some(url.split_once("://")?.1.rsplit_once('@')?.0.split_once(':')?.1)
+}
+
+/// The variables of a test's environment that may hold secrets.
+#[derive(Debug)]
+pub struct Secrets(Vec<Variable>);
+
+impl Secrets {
+    /// Takes the names and values of the environment. The caller leaves out the values that are paths.
+    pub fn new(variables: impl IntoIterator<Item = (String, String)>) -> Self {
+        Self(variables.into_iter().filter_map(|(name, value)| Variable::new(name, &value)).collect())
+    }
+
+    /// Hides the secrets in all texts of an `execution`.
+    pub fn hide_in(&self, execution: &mut Execution) {
+        let secrets = self.known_to(execution);
+        let Execution { end_text, taken, callables, calls, events, timeline, output, .. } = execution;
+        hide_in_stream(output, &secrets);
+        for activity in timeline.iter_mut().filter(|it| !it.bytes.0.is_empty()) {
+            let mut bytes = activity.bytes.to_bytes();
+            hide_in_stream(&mut bytes, &secrets);
+            activity.bytes = Text::of_bytes(&bytes);
+        }
+        let narrated = events.iter_mut().map(|it| &mut it.text).chain(timeline.iter_mut().map(|it| &mut it.text.0));
+        for text in narrated.chain(taken.iter_mut().map(|it| &mut it.text)).chain([end_text]) {
+            hide_values(text, &secrets);
+            for range in credentials(text.as_bytes()) {
+                text.replace_range(range.clone(), &asterisks(range.len()));
+            }
+        }
+        // Raced requests keep their headers, because a token in a response shows which later requests depend on it.
+        let offered = callables.iter_mut().flat_map(|it| [&mut it.name, &mut it.source, &mut it.response]);
+        let made = calls.iter_mut().flat_map(|it| [&mut it.name, &mut it.request, &mut it.result]);
+        offered.chain(made).for_each(|Text(text)| hide_values(text, &secrets));
+    }
+
+    /// Hides the secrets in the `output` of a run outside the simulator. Such a run may have read any variable.
+    pub fn hide_all_in(&self, output: &mut [u8]) {
+        hide_in_stream(output, &self.texts(|_| true));
+    }
+
+    /// Returns `text` as this `execution` would show it. The title in a trace of an older release needs that to be compared.
+    pub fn hidden_like(&self, execution: &Execution, text: &str) -> String {
+        let mut bytes = text.as_bytes().to_owned();
+        hide_in_stream(&mut bytes, &self.known_to(execution));
+        String::from_utf8_lossy(&bytes).into_owned()
+    }
+
+    /// The secrets that an `execution` may have read.
+    fn known_to(&self, execution: &Execution) -> Vec<&str> {
+        let read: Vec<String> = execution.values(Fact::FindsVariables).collect();
+        self.texts(|variable| variable.has_secret_name || read.contains(&variable.name))
+    }
+
+    /// The longest come first, because one secret may contain another.
+    fn texts(&self, is_wanted: impl Fn(&Variable) -> bool) -> Vec<&str> {
+        let mut texts: Vec<&str> =
+            self.0.iter().filter(|it| is_wanted(it)).flat_map(|it| &it.texts).map(String::as_str).collect();
+        texts.sort_by_key(|text| usize::MAX - text.len());
+        texts
+    }
+}
+
+fn asterisks(count: usize) -> String {
+    char::from(MASK).to_string().repeat(count)
+}
+
+fn hide_values(text: &mut String, secrets: &[&str]) {
+    for secret in secrets {
+        if text.contains(secret) {
+            *text = text.replace(secret, &asterisks(secret.len()));
+        }
+    }
+}
+
+/// Hides the `secrets` and credentials in some `bytes` of a stream, which may begin or end within a secret.
+fn hide_in_stream(bytes: &mut [u8], secrets: &[&str]) {
+    let mut ranges = credentials(bytes);
+    for secret in secrets.iter().map(|secret| secret.as_bytes()) {
+        let starts = bytes.windows(secret.len()).enumerate().filter(|(_, window)| *window == secret);
+        ranges.extend(starts.map(|(start, _)| start..start + secret.len()));
+        for length in PART_BYTES_MIN..secret.len().min(bytes.len() + 1) {
+            ranges.extend(bytes.starts_with(&secret[secret.len() - length..]).then_some(0..length));
+            ranges.extend(bytes.ends_with(&secret[..length]).then(|| bytes.len() - length..bytes.len()));
+        }
+    }
+    ranges.into_iter().for_each(|range| bytes[range].fill(MASK));
+}
+
+/// Where `bytes` have the value of a header with credentials.
+///
+/// A header in a message has a line of its own that ends in CRLF. In a log line or an argument, only a token after `Bearer` or `Basic`
+/// counts, so that a sentence such as "authorization: denied" stays readable.
+fn credentials(bytes: &[u8]) -> Vec<Range<usize>> {
+    let is_in_name = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'-';
+    let is_in_token = |byte: &&u8| byte.is_ascii_alphanumeric() || b"-._~+/=".contains(byte);
+    let value_after = |colon: usize| {
+        let (before, after) = (&bytes[..colon], &bytes[colon + 1..]);
+        let name = before.strip_suffix(b"\"").unwrap_or(before).rsplit(|byte| !is_in_name(byte)).next()?;
+        let ends_with =
+            |word: &str| name[name.len().saturating_sub(word.len())..].eq_ignore_ascii_case(word.as_bytes());
+        if !CREDENTIAL_HEADERS.into_iter().any(ends_with) {
+            return None;
+        }
+        let start = colon + 1 + after.iter().take_while(|byte| b" \"".contains(byte)).count();
+        let (value, ahead) = (&bytes[start..], &before[..colon - name.len()]);
+        let line = value.split(|byte| b"\r\n".contains(byte)).next()?;
+        if ahead.ends_with(b"\r\n") || ahead.is_empty() && value[line.len()..].starts_with(b"\r\n") {
+            return Some(start..start + line.len());
+        }
+        let token = value.strip_prefix(b"Bearer ").or_else(|| value.strip_prefix(b"Basic "))?;
+        let start = bytes.len() - token.len();
+        Some(start..start + token.iter().take_while(is_in_token).count())
+    };
+    (0..bytes.len()).filter(|at| bytes[*at] == b':').filter_map(value_after).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use delay_sim::{
+        scenario::{Call, Source},
+        wire::Activity,
+    };
+
+    fn secrets() -> Secrets {
+        let variables = [
+            ("LOGIN", "opensesame"),
+            ("UNREAD", "a setting"),
+            ("SHORT", "1234567"),
+            ("CARGO_PKG_NAME", "bookshop"),
+            ("CARGO_REGISTRY_TOKEN", "cio12345678"),
+            ("DATABASE_URL", "postgres://app:hunter2hunter2@db/shop"),
+            ("PEM", "first line\nsecond line"),
+        ];
+        Secrets::new(variables.map(|(name, value)| (name.to_owned(), value.to_owned())))
+    }
+
+    /// An execution that has read all variables but `UNREAD` and cargo's token.
+    fn execution() -> Execution {
+        let mut execution = Execution::default();
+        for name in ["LOGIN", "SHORT", "CARGO_PKG_NAME", "DATABASE_URL", "PEM"] {
+            execution.facts.push(Fact::FindsVariables, &name.to_owned());
+        }
+        execution
+    }
+
+    fn shown(text: &str) -> String {
+        secrets().hidden_like(&execution(), text)
+    }
+
+    #[test]
+    fn values_are_hidden_if_they_were_read_or_have_a_secret_name() {
+        assert_eq!(shown("AUTH opensesame, cio12345678."), "AUTH **********, ***********.");
+        assert_eq!(shown("a setting of bookshop: 1234567"), "a setting of bookshop: 1234567");
+        let mut output = *b"it has a setting.";
+        secrets().hide_all_in(&mut output);
+        assert_eq!(&output, b"it has *********.");
+    }
+
+    #[test]
+    fn parts_of_a_value_are_hidden() {
+        assert_eq!(shown("AUTH hunter2hunter2 to postgres."), "AUTH ************** to postgres.");
+        assert_eq!(shown(r#""first line\nsecond line""#), r#""**********\n***********""#);
+        assert_eq!([shown("AUTH opens"), shown("esame\n"), shown("opens up")], ["AUTH *****", "*****\n", "opens up"]);
+    }
+
+    #[test]
+    fn credentials_in_headers_are_hidden() {
+        let cases = [
+            (
+                "GET / HTTP/1.1\r\nHost: a\r\nCookie: id=7; b\r\n\r\n",
+                "GET / HTTP/1.1\r\nHost: a\r\nCookie: *******\r\n\r\n",
+            ),
+            ("x-api-key: abc\r\nX-Auth-Token: cut", "x-api-key: ***\r\nX-Auth-Token: ***"),
+            (r#"{"authorization": "Bearer a.b", "n": 1}"#, r#"{"authorization": "Bearer ***", "n": 1}"#),
+            ("curl -H 'Authorization: Basic YQ==' /", "curl -H 'Authorization: Basic ****' /"),
+            ("authorization: denied for Jar { cookie: 3 }", "authorization: denied for Jar { cookie: 3 }"),
+        ];
+        for (text, expected) in cases {
+            assert_eq!(shown(text), expected);
+        }
+    }
+
+    #[test]
+    fn no_text_of_an_execution_keeps_a_secret() {
+        let text = || Text("é opensesame".to_owned());
+        let mut execution = Execution {
+            end_text: text().0,
+            output: text().0.into_bytes(),
+            timeline: vec![Activity { bytes: Text::of_bytes(b"\xff opensesame"), text: text(), ..Activity::default() }],
+            calls: vec![Call::returned(Source::Request, &text().0, text().0)],
+            ..execution()
+        };
+        secrets().hide_in(&mut execution);
+        assert!(!format!("{execution:?}").contains("opensesame"));
+        assert_eq!(execution.output, "é **********".as_bytes());
+        assert_eq!(execution.timeline[0].bytes.to_bytes(), b"\xff **********");
+    }
+}
