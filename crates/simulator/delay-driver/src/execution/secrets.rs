@@ -30,7 +30,7 @@ const CREDENTIAL_HEADERS: [&str; 4] = ["authorization", "cookie", "-key", "-toke
 struct Variable {
     name: String,
     has_secret_name: bool,
-    /// The value, and those of its parts that a program may show without the rest.
+    /// The printed forms of the value, and of those of its parts that a program may show without the rest.
     texts: Vec<String>,
 }
 
@@ -38,14 +38,19 @@ impl Variable {
     fn new(name: String, value: &str) -> Option<Self> {
         let has_secret_name = SECRET_WORDS.iter().any(|word| name.to_ascii_uppercase().contains(word));
         let is_of_tool = TOOL_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-        // `Debug` and JSON escape these characters, so only the text between them appears unchanged.
-        let pieces = value.split(|it: char| it.is_control() || it == '"' || it == '\\');
-        let mut texts: Vec<&str> = [value].into_iter().chain(pieces).chain(password_of_url(value)).collect();
-        texts.retain(|text| text.len() >= SECRET_BYTES_MIN);
+        let parts = [value].into_iter().chain(value.lines()).chain(password_of_url(value));
+        let mut texts: Vec<String> =
+            parts.filter(|part| part.len() >= SECRET_BYTES_MIN).flat_map(printed_forms).collect();
+        texts.sort();
         texts.dedup();
-        let texts: Vec<String> = texts.into_iter().map(str::to_owned).collect();
         (!texts.is_empty() && (has_secret_name || !is_of_tool)).then_some(Self { name, has_secret_name, texts })
     }
+}
+
+/// A `secret` as it is, and as `assert_eq!` shows it within a string and within a list of bytes.
+fn printed_forms(secret: &str) -> [String; 3] {
+    let inner = |debug: String| debug[1..debug.len() - 1].to_owned();
+    [secret.to_owned(), inner(format!("{secret:?}")), inner(format!("{:?}", secret.as_bytes()))]
 }
 
 fn password_of_url(url: &str) -> Option<&str> {
@@ -182,6 +187,7 @@ mod tests {
             ("CARGO_PKG_NAME", "bookshop"),
             ("CARGO_REGISTRY_TOKEN", "cio12345678"),
             ("DATABASE_URL", "postgres://app:hunter2hunter2@db/shop"),
+            ("QUOTED_KEY", r#"ab"cd\ef"#),
             ("PEM", "first line\nsecond line"),
         ];
         Secrets::new(variables.map(|(name, value)| (name.to_owned(), value.to_owned())))
@@ -212,8 +218,14 @@ mod tests {
     #[test]
     fn parts_of_a_value_are_hidden() {
         assert_eq!(shown("AUTH hunter2hunter2 to postgres."), "AUTH ************** to postgres.");
-        assert_eq!(shown(r#""first line\nsecond line""#), r#""**********\n***********""#);
+        assert_eq!(shown("a: first line, b: second line."), "a: **********, b: ***********.");
         assert_eq!([shown("AUTH opens"), shown("esame\n"), shown("opens up")], ["AUTH *****", "*****\n", "opens up"]);
+    }
+
+    #[test]
+    fn the_debug_forms_of_a_value_are_hidden() {
+        assert_eq!(shown(&format!("{:?}", r#"ab"cd\ef"#)), r#""**********""#);
+        assert_eq!(shown(&format!("{:?}", b" opensesame")).replace('*', ""), "[32, ]");
     }
 
     #[test]
