@@ -167,6 +167,11 @@ pub(crate) fn programs(words: &[OsString]) -> &[OsString] {
     words.split(|word| word.as_encoded_bytes().starts_with(b"-")).next().unwrap_or_default()
 }
 
+/// The compiler of this call, without the wrappers before it.
+pub(crate) fn compiler(words: &[OsString]) -> io::Result<&OsString> {
+    Ok(programs(words).last().ok_or(io::ErrorKind::InvalidInput)?)
+}
+
 pub(crate) fn run_compiler(words: &[OsString], variables: &[(&str, &str)]) -> io::Result<ExitCode> {
     let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let run = |arguments: &[OsString]| Command::new(program).args(arguments).envs(variables.iter().copied()).status();

@@ -1,7 +1,6 @@
 //! Compiles the model's engine and solver, which have no hooks. Their flags are chosen to keep a user's first run short.
 
-use super::compiler;
-use crate::build::wrapper::{self, has, is_optimised};
+use crate::build::wrapper::{self, compiler, has, is_optimised};
 use delay_formats::profile::ENGINE;
 use std::{
     ffi::OsString,
@@ -62,7 +61,8 @@ pub(super) fn compile(mut words: Vec<OsString>, package: &str) -> io::Result<Exi
     wrapper::run_compiler(&words, &UNSTABLE)
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use super::*;
     use std::fs;

@@ -21,7 +21,7 @@ use crate::{
         toolchain::hash,
         workspace::Workspace,
         wrapped::Wrapped,
-        wrapper::{self, NO_LINTS, has, is_optimised, links, write},
+        wrapper::{self, NO_LINTS, compiler, has, is_optimised, links, write},
     },
     cli::cargo::CargoArgs,
     exit::error::Error,
@@ -107,11 +107,6 @@ pub(crate) fn compile(directory: &Path) -> io::Result<ExitCode> {
         map::save(directory, &words)?;
     }
     code
-}
-
-/// The compiler of this call, without the wrappers before it.
-fn compiler(words: &[OsString]) -> io::Result<&OsString> {
-    Ok(wrapper::programs(words).last().ok_or(io::ErrorKind::InvalidInput)?)
 }
 
 /// Takes out the flags that no later one can undo, whether their values are words of their own or not.

@@ -23,7 +23,8 @@ fn is_path(value: &str, directory: &Path) -> bool {
     directory.iter().any(|name| name == value) || env::split_paths(value).any(is_real)
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use super::*;
 

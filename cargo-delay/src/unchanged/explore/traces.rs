@@ -3,6 +3,7 @@
 use super::{
     migration::Saved,
     saved_incident::{BEFORE_LABEL, incident_of, letters},
+    secrets::SECRETS,
     server::print_output,
     session::{Ended, Session},
     story::{NEEDS_VARIABLES, Story, report::Size, why::Why},
@@ -149,7 +150,7 @@ impl Session {
         if outcome != ReplayOutcome::AsRecorded {
             seen.extend(variables.into_iter().chain(is_old.then_some(IS_OLD)).flat_map(|note| ["\n", note]));
         }
-        let recorded = then.violation.first().map_or("it passes", String::as_str).to_owned();
+        let recorded = SECRETS.hidden_like(execution, then.violation.first().map_or("it passes", String::as_str));
         let compared = story.compared(&contrast, &self.driver.expected_panics());
         let page = story.report(schedule, passing.as_ref().map(|(_, why)| why), &compared, Size::Replay);
         let report = page.fit(story.report_rows(Size::Replay));

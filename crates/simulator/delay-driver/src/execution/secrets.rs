@@ -67,10 +67,11 @@ impl Secrets {
         Self(variables.into_iter().filter_map(|(name, value)| Variable::new(name, &value)).collect())
     }
 
-    /// Hides the secrets in all texts of an `execution`.
+    /// Hides the secrets in the texts that come from the test. The text of the execution's end is the simulator's own, and stays whole
+    /// because it may name the address or the path that the test needs.
     pub fn hide_in(&self, execution: &mut Execution) {
         let secrets = self.known_to(execution);
-        let Execution { end_text, taken, callables, calls, events, timeline, output, .. } = execution;
+        let Execution { taken, callables, calls, events, timeline, output, .. } = execution;
         hide_in_stream(output, &secrets);
         for activity in timeline.iter_mut().filter(|it| !it.bytes.0.is_empty()) {
             let mut bytes = activity.bytes.to_bytes();
@@ -78,7 +79,7 @@ impl Secrets {
             activity.bytes = Text::of_bytes(&bytes);
         }
         let narrated = events.iter_mut().map(|it| &mut it.text).chain(timeline.iter_mut().map(|it| &mut it.text.0));
-        for text in narrated.chain(taken.iter_mut().map(|it| &mut it.text)).chain([end_text]) {
+        for text in narrated.chain(taken.iter_mut().map(|it| &mut it.text)) {
             hide_values(text, &secrets);
             for range in credentials(text.as_bytes()) {
                 text.replace_range(range.clone(), &asterisks(range.len()));
@@ -140,7 +141,9 @@ fn hide_in_stream(bytes: &mut [u8], secrets: &[&str]) {
             ranges.extend(bytes.ends_with(&secret[..length]).then(|| bytes.len() - length..bytes.len()));
         }
     }
-    ranges.into_iter().for_each(|range| bytes[range].fill(MASK));
+    for range in ranges {
+        bytes[range].fill(MASK);
+    }
 }
 
 /// Where `bytes` have the value of a header with credentials.
@@ -249,7 +252,6 @@ mod tests {
     fn no_text_of_an_execution_keeps_a_secret() {
         let text = || Text("é opensesame".to_owned());
         let mut execution = Execution {
-            end_text: text().0,
             output: text().0.into_bytes(),
             timeline: vec![Activity { bytes: Text::of_bytes(b"\xff opensesame"), text: text(), ..Activity::default() }],
             calls: vec![Call::returned(Source::Request, &text().0, text().0)],
