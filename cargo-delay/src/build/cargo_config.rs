@@ -71,7 +71,8 @@ impl CargoConfig {
         configured.map(|(_, value)| value.clone()).or_else(|| env::var_os(name))
     }
 
-    /// The directory that has std for the target, or for the compiler's own platform if `is_for_host`.
+    /// Asks rustc for the directory that holds std as a dynamic library.
+    /// Pass `is_for_host` for the tests of a procedural macro, which are built for the compiler's platform and not for the target.
     pub(crate) fn std_directory(&self, is_for_host: bool) -> Option<Utf8PathBuf> {
         let target = (!is_for_host).then(|| format!("--target={}", self.target));
         let printed = Command::new(&self.rustc).arg("--print=target-libdir").args(target).output().ok()?.stdout;

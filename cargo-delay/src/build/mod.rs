@@ -262,7 +262,8 @@ fn package_variables(package: &Package, directory: &Utf8Path) -> Vec<(String, Os
     values.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
 }
 
-/// The value of `CARGO`, which cargo sets to its own path. It is missing if the user has started `cargo-delay` directly.
+/// Returns the path of cargo, which a test expects in `CARGO`. If the user has started `cargo-delay` directly, we have not inherited
+/// that variable, and look for cargo in `PATH`.
 fn cargo_path() -> OsString {
     let (name, directories) = (cargo(), env::var_os("PATH").unwrap_or_default());
     let file = format!("cargo{}", env::consts::EXE_SUFFIX);
@@ -270,8 +271,10 @@ fn cargo_path() -> OsString {
     found.filter(|_| name == "cargo").map_or(name, Into::into)
 }
 
-/// Where the binary at `path` finds its libraries, in cargo's order: the `built` directories, that of the profile, that of std, and
-/// the inherited path. A directory outside the profile's is only for the linker, and may hold stubs of the real libraries.
+/// Returns the search path for the dynamic libraries of the test binary at `path`, such as `LD_LIBRARY_PATH`, as cargo would set it.
+///
+/// `built` has the library directories of build scripts and dependencies. Like cargo, we skip those outside the directory of the
+/// profile, such as `target/debug`, because they may hold stubs that are meant only for the linker.
 fn library_path(path: &Utf8Path, built: &[Utf8PathBuf], std_directory: Option<&Utf8Path>) -> OsString {
     // A test binary is in PROFILE/build/PACKAGE/HASH/out.
     let profile = path.ancestors().nth(5);

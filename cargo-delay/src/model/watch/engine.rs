@@ -32,7 +32,8 @@ pub(super) const OPTIMISED: [&str; 5] = [
         function(loop-mssa(loop-rotate,licm),instcombine<no-verify-fixpoint>,simplifycfg) globaldce",
 ];
 
-/// Below level 2, rustc would share the instances of generic functions with crates that have hooks.
+/// Selects LLVM's usual optimisation. The level is 2 because, below that, rustc would let the engine share compiled generic functions
+/// with crates that have hooks.
 const USUAL: &str = "-Copt-level=2";
 
 /// The variable that lets a stable compiler accept the `-Z` flags.

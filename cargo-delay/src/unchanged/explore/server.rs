@@ -81,7 +81,8 @@ pub(super) fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
     }
     command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
-    // After a failure, insta would save a file. A test that fails after it has changed the view is `OPEN`, and not a `FAIL`.
+    // insta would write a `.snap.new` file after a failure. That write would go to the test's private copy of the files, and we could
+    // then no longer rule that copy out as the cause of the failure. The test would be reported as `OPEN` instead of `FAIL`.
     command.env("INSTA_UPDATE", "no");
     command
 }

@@ -19,10 +19,10 @@ const PART_BYTES_MIN: usize = 4;
 /// `env::vars` or a child process.
 const SECRET_WORDS: [&str; 6] = ["TOKEN", "SECRET", "PASSWORD", "PASSWD", "CREDENTIAL", "KEY"];
 
-/// The names of the other variables of cargo, the toolchain and delay begin with these words. Their values are never hidden.
+/// Variables with these prefixes belong to cargo, the toolchain or delay. They stay readable unless their names have a secret word.
 const TOOL_PREFIXES: [&str; 7] = ["CARGO", "RUST_", "RUSTC", "RUSTFLAGS", "RUSTUP_", "INSTA_", "DELAY_"];
 
-/// The names of HTTP headers that hold credentials end with these words.
+/// An HTTP header is taken to hold credentials if its name ends with one of these, as `Set-Cookie` and `X-Api-Key` do.
 const CREDENTIAL_HEADERS: [&str; 4] = ["authorization", "cookie", "-key", "-token"];
 
 /// An environment variable whose value may be a secret.
@@ -62,7 +62,8 @@ fn password_of_url(url: &str) -> Option<&str> {
 pub struct Secrets(Vec<Variable>);
 
 impl Secrets {
-    /// Takes the names and values of the environment. The caller leaves out the values that are paths.
+    /// `variables` are the names and values in the test's environment. Paths must stay readable in reports, so the caller has to remove
+    /// those variables first. This crate cannot tell which they are, because it does not look at the file system.
     pub fn new(variables: impl IntoIterator<Item = (String, String)>) -> Self {
         Self(variables.into_iter().filter_map(|(name, value)| Variable::new(name, &value)).collect())
     }
@@ -80,12 +81,10 @@ impl Secrets {
         }
         let narrated = events.iter_mut().map(|it| &mut it.text).chain(timeline.iter_mut().map(|it| &mut it.text.0));
         for text in narrated.chain(taken.iter_mut().map(|it| &mut it.text)) {
-            hide_values(text, &secrets);
-            for range in credentials(text.as_bytes()) {
-                text.replace_range(range.clone(), &asterisks(range.len()));
-            }
+            hide_in_text(text, &secrets);
         }
-        // Raced requests keep their headers, because a token in a response shows which later requests depend on it.
+        // `--race-requests` works out which requests depend on each other by looking for a response's token in later requests.
+        // So only the values of variables are hidden in those messages, and their other headers stay as they are.
         let offered = callables.iter_mut().flat_map(|it| [&mut it.name, &mut it.source, &mut it.response]);
         let made = calls.iter_mut().flat_map(|it| [&mut it.name, &mut it.request, &mut it.result]);
         offered.chain(made).for_each(|Text(text)| hide_values(text, &secrets));
@@ -96,11 +95,12 @@ impl Secrets {
         hide_in_stream(output, &self.texts(|_| true));
     }
 
-    /// Returns `text` as this `execution` would show it. The title in a trace of an older release needs that to be compared.
+    /// Returns `text` with the secrets of this `execution` hidden. An older release may have saved a secret in the title of a trace,
+    /// and that title has to be masked before it is shown or compared with a new one.
     pub fn hidden_like(&self, execution: &Execution, text: &str) -> String {
-        let mut bytes = text.as_bytes().to_owned();
-        hide_in_stream(&mut bytes, &self.known_to(execution));
-        String::from_utf8_lossy(&bytes).into_owned()
+        let mut text = text.to_owned();
+        hide_in_text(&mut text, &self.known_to(execution));
+        text
     }
 
     /// The secrets that an `execution` may have read.
@@ -127,6 +127,14 @@ fn hide_values(text: &mut String, secrets: &[&str]) {
         if text.contains(secret) {
             *text = text.replace(secret, &asterisks(secret.len()));
         }
+    }
+}
+
+/// Hides the `secrets` and credentials in a complete `text`, which therefore cannot begin or end within a secret.
+fn hide_in_text(text: &mut String, secrets: &[&str]) {
+    hide_values(text, secrets);
+    for range in credentials(text.as_bytes()) {
+        text.replace_range(range.clone(), &asterisks(range.len()));
     }
 }
 
@@ -206,7 +214,15 @@ mod tests {
     }
 
     fn shown(text: &str) -> String {
-        secrets().hidden_like(&execution(), text)
+        let mut execution = Execution { output: text.into(), ..execution() };
+        secrets().hide_in(&mut execution);
+        String::from_utf8(execution.output).unwrap()
+    }
+
+    #[test]
+    fn a_saved_title_that_only_ends_like_the_start_of_a_secret_stays_whole() {
+        let title = |text| secrets().hidden_like(&execution(), text);
+        assert_eq!([title("no postgres"), title("opensesame fails")], ["no postgres", "********** fails"]);
     }
 
     #[test]

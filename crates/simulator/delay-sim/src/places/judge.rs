@@ -113,8 +113,10 @@ fn with_ending_of(path: &[u8], real: PathBuf) -> PathBuf {
     }
 }
 
-/// Whether proptest saves failing inputs at `path`. It reads them as under `cargo test`, but cannot add one. It would report that it has
-/// saved the input although the view is discarded, and a test that fails after it has changed the view is only `OPEN`.
+/// Whether `path` is where proptest saves failing inputs. A test may read those files, but a change is refused.
+///
+/// The change would go to the private view and be discarded, so proptest would wrongly say that it has saved the input. It would also
+/// turn a `FAIL` into an `OPEN`, because a changed view can be the cause of a failure.
 fn holds_regressions(path: &Path) -> bool {
     path.iter().chain(path.extension()).any(|name| name == "proptest-regressions")
 }

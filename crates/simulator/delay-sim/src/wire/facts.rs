@@ -198,7 +198,7 @@ facts! {
     UnjoinedPanic: Vec<u32> = "unjoined-panic",
     /// The names of the environment variables that any code of the test or of its programs has found set. Reports hide their values.
     FindsVariables: Vec<String> = "finds-variables",
-    /// Those of them that the test's own code has led to, and that a replay may therefore need.
+    /// The names of the variables that were read with the test's own code on the stack. A report lists them, since a replay may need them.
     ReadsVariables: Vec<String> = "reads-variables",
     /// An execution with too many branches does not report them.
     Branches: Vec<Branch> = "branches",
