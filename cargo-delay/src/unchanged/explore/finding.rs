@@ -202,7 +202,7 @@ impl Session {
         let [replay, pin] = ["replay", "pin"].map(|verb| self.command(verb, &path, &found.execution));
         let test = self.driver.callables().and_then(|it| test_to_paste(it, &found.schedule, &self.job.root, suffix));
         let mut parts: Vec<_> = suggest_attribute(&found.execution).into_iter().chain(test).collect();
-        let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption()));
+        let risks = found.risks.iter().map(|risk| format!("risk `{risk}`: {}", risk.assumption(&found.execution)));
         let is_repeated = names.is_empty() && !self.reported.origins.is_empty();
         let advice = risks
             .chain((!self.job.policy.expects_failure && !is_repeated).then(|| self.advice(found, names)))

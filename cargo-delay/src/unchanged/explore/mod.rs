@@ -10,6 +10,7 @@ mod connection;
 mod excused;
 mod finding;
 mod gateway;
+mod ignored_join;
 mod incident;
 mod lazy_names;
 mod lookahead;

@@ -3,6 +3,7 @@
 use super::{
     connection::{Connection, Process},
     gateway::Gateway,
+    ignored_join,
     lazy_names::LazyNames,
     lookahead::Lookahead,
     secrets::SECRETS,
@@ -31,7 +32,7 @@ use delay_sim::{
 };
 use std::{
     collections::{HashMap, hash_map::Entry},
-    fs::File,
+    fs::{self, File},
     io::{self, Read as _, Write as _},
     mem,
     path::{Path, PathBuf},
@@ -305,6 +306,18 @@ impl Runner for Server {
 
     fn is_in_test_function(&self, code: u32) -> io::Result<bool> {
         Ok(self.names.get(self.job)?.frame(code).symbol.starts_with(&format!("{}::{}", self.job.krate, self.job.path)))
+    }
+
+    fn ignores_join(&self, code: u32) -> io::Result<bool> {
+        let frame = self.names.get(self.job)?.frame(code);
+        let file = frame
+            .line
+            .as_ref()
+            .and_then(|line| line.rsplit_once(':'))
+            .map(|(file, _)| Path::new(&self.job.root).join(file));
+        // Generated code may have no source to read.
+        let source = file.and_then(|file| fs::read_to_string(file).ok());
+        Ok(source.is_some_and(|source| ignored_join::is_ignored(&source, frame.position)))
     }
 
     fn is_constant(&mut self, word: &str) -> bool {

@@ -66,11 +66,11 @@ macro_rules! risks {
 risks! {
     Flavor {
         name: "flavor",
-        help: "A test that was written for one thread runs on several",
+        help: "A test that was written for one thread runs on several, or the machine has 1 or 16 processors",
         assumption: "the test runs on one thread (current_thread), but this schedule needs several threads, as under `#[tokio::main]`",
         control: Control::OffWith(Switch::AsWritten),
         search: Search::Any,
-        occurs_in: |it| it.has(Fact::IsConverted),
+        occurs_in: |it| it.has(Fact::IsConverted) || it.unusual_processors().is_some(),
     }
     ShortIo {
         name: "short-io",
@@ -82,8 +82,8 @@ risks! {
     }
     TaskPanics {
         name: "task-panics",
-        help: "A task that nobody awaits always panics",
-        assumption: "a task panics whenever it gets that far, and nobody awaits it; the test may intend that",
+        help: "A task or thread that nobody awaits always panics, or the result of `join` is ignored",
+        assumption: "a task or thread panics whenever it gets that far, and nobody awaits it; the test may intend that",
         control: Control::OffWith(Switch::NoTaskPanics),
         search: Search::Any,
         occurs_in: |it| it.unjoined_panic().is_some(),
@@ -175,6 +175,7 @@ impl Risk {
     pub fn excluded<'a>(risks: impl IntoIterator<Item = &'a Self>, settings: &Settings) -> Settings {
         risks.into_iter().fold(settings.clone(), |settings, risk| match risk.row().control {
             Control::OnWith(switch) => settings.without(switch),
+            Control::OffWith(switch) if *risk == Self::Flavor => settings.with(switch).with_usual_processors(),
             Control::OffWith(switch) => settings.with(switch),
         })
     }
@@ -194,9 +195,19 @@ impl Risk {
         self.row().help
     }
 
-    /// The harsher condition, as a report explains it.
-    pub fn assumption(self) -> &'static str {
-        self.row().assumption
+    /// The harsher condition that an `execution` has had, as a report explains it.
+    pub fn assumption(self, execution: &Execution) -> String {
+        match self {
+            Self::Flavor if let Some(processors) = execution.unusual_processors() => {
+                format!(
+                    "the program asks for the number of processors, and this schedule needs a machine with {processors}"
+                )
+            }
+            Self::TaskPanics if execution.has(Fact::IgnoresJoin) => {
+                "a thread panics, and the result of its `join` is ignored; the test may intend that".to_owned()
+            }
+            _ => self.row().assumption.to_owned(),
+        }
     }
 
     pub(crate) fn search(self) -> Search {

@@ -17,6 +17,9 @@ pub mod words;
 // The safe layers. The unit tests compile these.
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
+mod catalogue;
+#[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
+#[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
 mod devices;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]

@@ -84,6 +84,9 @@ impl<'a> Story<'a> {
                 (without(faults), None)
             }
             _ if is_gone(Fact::IsConverted.name()) => ("on one thread".to_owned(), None),
+            _ if other.settings.processors() != schedule.settings.processors() => {
+                (format!("with {} processors", other.settings.processors()), comparison.divergence())
+            }
             _ if is_gone(Fact::Crashes.name()) => ("without the crash".to_owned(), None),
             [first, later @ ..] if other.settings == schedule.settings && has_seed => {
                 let comparison = Comparison { from: first.step, ..comparison };

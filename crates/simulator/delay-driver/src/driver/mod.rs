@@ -4,6 +4,7 @@ pub mod accepted;
 pub mod budget;
 pub mod excuse;
 pub mod fault_counts;
+mod joins;
 pub mod outside;
 pub(crate) mod seen;
 pub mod shares;
@@ -82,6 +83,11 @@ pub trait Runner {
         Ok(false)
     }
 
+    /// Whether the source of the call of `join` at this `code` address discards the result.
+    fn ignores_join(&self, _code: u32) -> io::Result<bool> {
+        Ok(false)
+    }
+
     /// Whether the constants of the test's binary hold `word`.
     fn is_constant(&mut self, _word: &str) -> bool {
         true
@@ -112,6 +118,8 @@ pub struct Driver<R: ?Sized = dyn Runner> {
     pub(crate) default: Option<(Schedule, Rc<Execution>)>,
     /// By schedule and scope; see `judge/guards.rs`.
     pub(crate) probes: HashMap<(Schedule, u64), Rc<Execution>>,
+    /// The answers of [`Runner::ignores_join`].
+    pub(crate) ignored_joins: HashMap<u32, bool>,
     pub(crate) oracle: Oracle,
     pub set_aside: SetAside,
     pub accepted: Accepted,
@@ -150,6 +158,7 @@ impl<R: Runner> Driver<R> {
             conditions: Conditions::default(),
             default: None,
             probes: HashMap::new(),
+            ignored_joins: HashMap::new(),
             oracle: Oracle::default(),
             set_aside: SetAside::default(),
             accepted: Accepted::default(),
@@ -202,6 +211,7 @@ impl Driver {
         execution.time = self.runner.elapsed().saturating_sub(start);
         name_requests(&mut execution, &schedule.settings, &mut |word| self.runner.is_constant(word));
         self.accepted.remove_panics(&mut execution);
+        self.add_ignored_panics(&schedule.settings, &mut execution)?;
         execution.outcome = execution.judge(limits, self.passing_totals());
         Ok(execution)
     }

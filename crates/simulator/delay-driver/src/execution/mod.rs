@@ -52,7 +52,7 @@ pub enum Failure {
     FreedMemory,
     /// The execution has had a data race, and no other failure.
     DataRace,
-    /// A task, or a thread of a node, has panicked, and nobody has awaited it.
+    /// A task or a thread has panicked, and nobody has awaited it.
     UnjoinedPanic,
     /// A node has exited with an error, and the test has not read the status.
     NodeExit,
@@ -173,6 +173,22 @@ impl Execution {
     /// Whether the program has exited with success, and no task or node has failed unnoticed.
     pub fn has_succeeded(&self) -> bool {
         self.end == End::Exit && self.status == 0 && !self.has(Fact::UnjoinedPanic) && !self.has(Fact::NodeExits)
+    }
+
+    /// Whether two tasks or threads were ready at once, or a `select!` has had branches to choose from.
+    pub(crate) fn offers_choices(&self) -> bool {
+        self.has(Fact::HasOrders) || self.has(Fact::Selects)
+    }
+
+    /// Whether another seed may give the program other hash orders or random numbers. A runtime draws the keys of its thread's hash maps
+    /// before the program can, so those may be in use too.
+    pub(crate) fn depends_on_seed(&self) -> bool {
+        self.has(Fact::UsesSeed) || self.has(Fact::Draws) || self.has(Fact::HasRuntime)
+    }
+
+    /// The number of processors that the program has seen, unless that is the usual one.
+    pub fn unusual_processors(&self) -> Option<u32> {
+        self.value(Fact::Processors).filter(|processors| *processors != Settings::USUAL_PROCESSORS)
     }
 
     /// Whether the test has called `Node::start`, or a program that listens has become a node.

@@ -5,6 +5,8 @@
 //!
 //! Otherwise the timeout is a guard if the test has failed right after the expiry. If the test has gone on, for example to stop its
 //! server, the probe has to fail in the same way although the work beside the timer had not begun, and so left nothing half done.
+//! A probe cannot hold back the work beside a plain `Sleep`. It then counts only if the test has failed as soon as the call with the
+//! timer returned, as it does after a `join!` of guarded requests.
 
 use crate::{driver::Driver, execution::Execution, need::Halt};
 use delay_sim::wire::{End, Fact, Limits, Schedule, Switch};
@@ -28,8 +30,9 @@ impl Driver {
                 continue;
             }
             let probe = self.probe(&punctual, scope, limits)?;
+            let blames_no_work = !probe.has(Fact::ProbeCutsWork) || failure.has(Fact::FailsAfterSameCall);
             if failure.gives_up(self.passing_totals()) && probe.failure().is_some()
-                || !probe.has(Fact::ProbeCutsWork) && probe.ends_like(failure, &self.expected_panics())
+                || blames_no_work && probe.ends_like(failure, &self.expected_panics())
             {
                 return Ok(true);
             }

@@ -1,18 +1,19 @@
 //! Runs all searches of one test, one *phase* after another. The first phase tries random incidents. The others search the test as
-//! it is written, on several threads, with the memory checks, with a late task, and with forced yields.
+//! it is written, on several threads, with other numbers of processors, with the memory checks, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
 //! All phases have their first pass, which completes the baseline, before any has its second. Generated races come between the passes.
 
 pub mod alone;
 pub(crate) mod incidents;
+mod processors;
 
 use crate::{
     driver::{
         Driver,
         shares::{SIDE_SEARCH_SHARE, Work},
     },
-    execution::{Execution, Outcome},
+    execution::Execution,
     need::Halt,
     races,
     risk::{Risk, Search},
@@ -24,18 +25,11 @@ use crate::{
     },
     survey::{MultiThread, Stop, Survey},
 };
-use delay_formats::numbers::count;
 use delay_sim::wire::{Fact, Schedule, Settings, Switch};
 use std::{mem, time::Duration};
 
 /// If this many schedules fail on several threads and none passes, the test is taken to depend on its flavor.
 const FLAVOR_SCHEDULES: u64 = 32;
-
-/// A sequential test with hash maps runs with this many seeds. They show an order that comes one time in eight with 98 % probability.
-const HASH_ORDERS: u64 = 32;
-/// By default those schedules get at most this much work, and this much time if the test computes a lot between its steps.
-const HASH_ORDER_WORK: u64 = 250_000;
-const HASH_ORDER_TIME: Duration = Duration::from_secs(1);
 
 /// A postponed test begins anew. So it is postponed only if its baselines have taken less than this.
 const REPEATED_TIME_MAX: Duration = Duration::from_secs(2);
@@ -99,9 +93,10 @@ fn run_phases(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> Result<()
     let for_lateness = share(survey.lateness_settings(), Work::SideSearch);
     let for_yields = share(survey.yield_settings(), Work::SideSearch);
     let for_memory = share(survey.memory_settings(), Work::MemoryChecks);
-    let phases: [(Phase, Duration); 5] = [
+    let phases: [(Phase, Duration); 6] = [
         (as_written, for_memory + for_lateness + for_yields),
         (on_several_threads, for_memory + for_lateness + for_yields),
+        (|driver, survey, turn| processors::explore(driver, survey, turn.pass), Duration::ZERO),
         (with_memory_checks, for_lateness + for_yields),
         (with_a_late_task, for_yields),
         (with_forced_yields, Duration::ZERO),
@@ -130,11 +125,9 @@ pub(crate) fn may_use_several_threads(first: &Execution) -> bool {
 }
 
 fn as_written(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {
-    // Without races or `select!`, a seed changes only hash orders and random numbers. A whole search of those needs a larger budget.
     let first = &survey.first;
-    let wants_seeds = first.has(Fact::Selects) || first.has(Fact::HasRuntime) && !driver.budget.is_default();
-    if !first.has(Fact::HasOrders) && !wants_seeds {
-        return with_other_hash_orders(driver, survey);
+    if !first.offers_choices() && !first.depends_on_seed() {
+        return Ok(());
     }
     let flavors = if may_use_several_threads(first) { 2 } else { 1 };
     let mut earlier = Vec::from_iter(survey.as_written.take());
@@ -148,38 +141,6 @@ fn as_written(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<()
         driver.check_default(&survey.default)?;
         survey.classify(driver, schedule, execution, &searched.found_after())?;
     }
-}
-
-/// Repeats the default schedule of a sequential test with further seeds, if the test has a `HashMap` or a `HashSet`.
-fn with_other_hash_orders(driver: &mut Driver, survey: &mut Survey) -> Result<(), Stop> {
-    let first = &survey.first;
-    if !first.has(Fact::DrawsHashKeys) || first.has(Fact::HasRuntime) || survey.hash_orders > 0 {
-        return Ok(());
-    }
-    let budget = driver.budget;
-    let usual = (HASH_ORDER_WORK / allowance::work(first)).min(HASH_ORDERS);
-    let wanted = budget.samples.unwrap_or(if budget.is_default() { usual } else { HASH_ORDERS });
-    let time = if budget.is_default() { HASH_ORDER_TIME } else { driver.time_for(Work::SideSearch) };
-    let (began, each) = (driver.runner.elapsed(), first.time);
-    survey.hash_orders = 1;
-    while survey.hash_orders < wanted
-        && driver.runner.elapsed().saturating_sub(began) + each < time
-        && !driver.runner.is_interrupted()
-    {
-        let seed = survey.default.seed.wrapping_add(survey.hash_orders);
-        let schedule = Schedule::new(survey.without_known_risks(&survey.default.settings), seed, Vec::new());
-        let execution = driver.run_to_end(&schedule)?;
-        survey.hash_orders += 1;
-        if driver.is_new_failure(&schedule, &execution)? {
-            driver.check_default(&survey.default)?;
-            let origin = format!("found after {}", count(survey.hash_orders, "schedule"));
-            survey.classify(driver, &schedule, &execution, &origin)?;
-        } else if let Outcome::Unknown(why) = &execution.outcome {
-            survey.hash_order_doubt = Some(format!("with another seed {why}"));
-            break;
-        }
-    }
-    Ok(())
 }
 
 fn on_several_threads(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Result<(), Stop> {

@@ -160,6 +160,7 @@ impl Account<'_> {
             Check::Baseline => self.baseline(&mut row),
             Check::Risk(Risk::Flavor) => {
                 self.searches(&mut row, survey.multi_thread_search(), "on several threads, ", &[Risk::Flavor]);
+                self.processors(&mut row);
             }
             Check::Risk(Risk::SlowTasks | Risk::Cancellation) => {
                 let is_skipped =
@@ -194,6 +195,16 @@ impl Account<'_> {
         row
     }
 
+    fn processors(self, row: &mut Row) {
+        for searched @ Searched { sampler, unknown, .. } in &self.survey.processors {
+            let machine = count(sampler.settings().processors().into(), "processor");
+            row.add(Detail, [format!("with {machine}: {}", count(searched.schedules(), "schedule"))]);
+            let causes = unknown.iter().map(|why| format!("with {machine}, under some schedules {why}"));
+            row.add(if self.survey.is_denied(Risk::Flavor) { Open } else { Detail }, causes);
+            row.add(Note, (!unknown.is_empty()).then_some(NO_VERDICT));
+        }
+    }
+
     /// Says that child processes were not explored, and why.
     fn real_children(self) -> Option<String> {
         let Survey { first, requested, .. } = self.survey;
@@ -208,13 +219,13 @@ impl Account<'_> {
     fn baseline(self, row: &mut Row) {
         let survey @ Survey { first, requested, .. } = self.survey;
         self.searches(row, &survey.as_written, "", &[]);
-        row.add(Open, &survey.hash_order_doubt);
         row.add(Open, survey.sleeps_too_long.then_some(SLEEPS_TOO_LONG));
         row.add(Open, first.has(Fact::IsTooLong).then_some(TOO_LONG));
         row.add(Note, self.has_partial_baseline().then_some(PARTIAL_BASELINE));
         row.add(Note, first.has(Fact::HasLeapt).then_some(LEAPT));
         row.add(Note, (first.has(Fact::LeavesFiles) && survey.searches().next().is_some()).then_some(FILES_STAY));
-        let is_sampled = survey.as_written.is_some() || survey.multi_thread_search().is_some();
+        let is_sampled =
+            survey.as_written.is_some() && survey.seed_search().is_none() || survey.multi_thread_search().is_some();
         let is_punctual = !requested.has(Switch::RealTime) && !requested.has_lateness();
         row.add(Detail, is_sampled.then_some(SAMPLED));
         row.add(Detail, (is_sampled && is_punctual).then_some("timers fired only when all tasks waited (see --time)"));

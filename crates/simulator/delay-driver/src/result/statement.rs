@@ -64,7 +64,7 @@ impl Statement {
             clauses: [counts.join(", ")].into_iter().chain(later_clauses(account)).collect(),
             limits,
             is_sequential: is_sequential(survey) && survey.races.schedules == 0,
-            has_no_choice: survey.as_written.is_none()
+            has_no_choice: (survey.as_written.is_none() || survey.seed_search().is_some())
                 && survey.multi_thread_search().is_none()
                 && survey.races.schedules == 0,
             has_only_failures: false,
@@ -113,8 +113,8 @@ fn schedules(survey: &Survey) -> u64 {
 /// The number of all schedules, with the incidents and the first claim about races.
 fn work(account @ Account { survey, .. }: Account<'_>) -> String {
     // Without any search, the default schedule has still run.
-    let all =
-        count(schedules(survey).max(1) + survey.hash_orders.saturating_sub(1) + survey.races.schedules, "schedule");
+    let on_other_machines: u64 = survey.processors.iter().map(Searched::schedules).sum();
+    let all = count(schedules(survey).max(1) + on_other_machines + survey.races.schedules, "schedule");
     let only = if account.has_few_incidents() { "only " } else { "" };
     let total = match &survey.incidents {
         Some(it) => format!("{only}{} among {all}", count(it.samples, "incident")),
@@ -141,8 +141,10 @@ fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<Strin
     let bounds = flavors.map(|searched| searched.sampler.coverage().complete.map_or(0, |bound| bound.delays));
     let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
     match bounds.min() {
-        _ if survey.hash_orders > 1 => clauses.push(format!("{} hash seeds", survey.hash_orders)),
-        _ if schedules(survey) == 0 && (survey.first.has(Fact::HasChildren) || survey.hash_orders > 0) => {}
+        _ if let Some(seeds) = survey.seed_search().filter(|_| survey.multi_thread_search().is_none()) => {
+            clauses.push(count(seeds.schedules(), "seed"));
+        }
+        _ if schedules(survey) == 0 && survey.first.has(Fact::HasChildren) => {}
         _ if schedules(survey) == 0 => clauses.push("there is no other order to try".to_owned()),
         _ if coverages().all(|it| it.places.is_empty()) => clauses.push("nothing raced".to_owned()),
         Some(delays @ 1..) => clauses.push(format!("exhaustive up to {} for one seed", count(delays as u64, "delay"))),
@@ -165,7 +167,7 @@ fn is_sequential(survey: &Survey) -> bool {
 }
 
 fn headline(survey: &Survey) -> String {
-    match (&survey.as_written, survey.multi_thread_search()) {
+    match (survey.as_written.as_ref().filter(|_| survey.seed_search().is_none()), survey.multi_thread_search()) {
         (Some(written), Some(threads)) => format!("{}; on several threads {}", reach(written), reach(threads)),
         (Some(written), None) => reach(written),
         (None, Some(threads)) => format!("no choice on its own thread; on several threads {}", reach(threads)),

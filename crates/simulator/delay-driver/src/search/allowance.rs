@@ -26,6 +26,9 @@ const QUICK_WORK: u64 = 100_000;
 /// many steps to delay. A test that mostly waits for a server or computes gets fewer, and at least one.
 const SCHEDULES_PER_PLACE_MAX: u64 = 16;
 
+/// The allowance of a test in which only the seed can make a difference. A test that takes few steps gets about 60 seeds.
+const SEED_WORK: u64 = 250_000;
+
 /// The work of an execution. Unlike time, work is the same on every machine.
 pub(crate) fn work(execution: &Execution) -> u64 {
     WORK_PER_PROCESS + u64::from(execution.totals.steps) + execution.outside_work()
@@ -52,6 +55,9 @@ impl Allowance {
         }
         let cost = counted.max(first.time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR);
         let is_quick = cost <= QUICK_WORK;
+        if !first.offers_choices() && first.candidates.is_empty() {
+            return Self { is_quick: true, work: SEED_WORK * counted / cost, schedule_work: counted };
+        }
         // The user has asked for these faults, and a bug may need a race beside one of them.
         if is_quick || !settings.faults.is_empty() || first.has_any_nodes() || first.has(Fact::MayCrash) {
             return Self { is_quick, ..Self::FULL };

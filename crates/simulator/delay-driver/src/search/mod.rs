@@ -83,6 +83,11 @@ impl Searched {
         Self { is_unfinished: true, ..Self::new(Sampler::with_bounds(settings, budget)) }
     }
 
+    /// The same for [`sample_for_failure`].
+    pub(crate) fn for_samples(settings: Settings, budget: &Budget) -> Self {
+        Self::new(Sampler::new(settings, budget))
+    }
+
     pub(crate) fn schedules(&self) -> u64 {
         self.sampler.coverage().schedules
     }
@@ -142,6 +147,26 @@ pub(crate) fn find_failure(
     if searched.is_unfinished && has_time {
         search(driver, &mut searched, time, Overtime::ForBaseline, Driver::is_new_failure, stops)?;
         searched.is_unfinished = searched.found.is_none() && !is_done(driver, &searched.sampler);
+    }
+    Ok(searched)
+}
+
+/// Continues a search that has no baseline, for about `time` at most. Its first pass is one schedule. By default, its second is as long as
+/// the first pass of other searches.
+pub(crate) fn sample_for_failure(
+    driver: &mut Driver,
+    mut searched: Searched,
+    pass: Pass,
+    time: Duration,
+) -> Result<Searched, Halt> {
+    let budget = driver.budget;
+    let stops = |_: &Driver, it @ Searched { sampler, .. }: &Searched| match budget.samples {
+        _ if pass == Pass::First => true,
+        Some(samples) => it.schedules() >= samples,
+        None => sampler.is_exhausted() || budget.is_default() && sampler.is_first_pass_done(),
+    };
+    if searched.schedules() == 0 || !stops(driver, &searched) && searched.has_time_for(time, 1) {
+        search(driver, &mut searched, time, Overtime::Refused, Driver::is_new_failure, stops)?;
     }
     Ok(searched)
 }

@@ -29,7 +29,7 @@ pub struct Neighbour {
 }
 
 impl Driver {
-    /// Tries the failing schedule without its last deviation, and then without any. If neither passes, tries in turn: the serial order of a race, another first
+    /// Tries the failing schedule without its last deviation, then without any, and then with the usual number of processors. If none passes, tries in turn: the serial order of a race, another first
     /// branch in one `select!`, other seeds, one more delay, and other explorers.
     ///
     /// The result depends only on the `finding`, so a replay gets the same neighbour as the search did.
@@ -40,6 +40,8 @@ impl Driver {
         if let [earlier @ .., _] = failing.injections() {
             shorter = [earlier, &[]].map(|faults| failing.with_injections(faults)).to_vec();
         }
+        let usual = Schedule { settings: failing.settings.with_usual_processors(), ..prefix(0) };
+        shorter.extend((usual.settings != failing.settings).then_some(usual));
         shorter.dedup();
         let mut found = self.first_passing(unforced(shorter, failing))?;
         if found.is_none() {

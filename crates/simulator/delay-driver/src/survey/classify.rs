@@ -45,7 +45,7 @@ impl Survey {
         if self.requested.has(Switch::DataRaces) {
             explain_by_memory(driver, &mut finding)?;
         }
-        let is_intended = is_intended_panic(driver, &finding)?;
+        let is_intended = finding.execution.has(Fact::IgnoresJoin) || is_intended_panic(driver, &finding)?;
         let is_needed = |risk: &Risk| risk.occurs_in(&finding.execution) && (*risk != Risk::TaskPanics || is_intended);
         finding.risks = Risk::ALL.into_iter().filter(is_needed).collect();
         Ok(finding)

@@ -101,11 +101,9 @@ pub struct Survey {
     pub risks: Vec<Finding>,
     pub(crate) incidents: Option<Incidents>,
     pub(crate) as_written: Option<Searched>,
-    /// How many seeds a sequential test with hash maps has had, with the default one.
-    pub(crate) hash_orders: u64,
-    /// Why one of those seeds had no verdict.
-    pub(crate) hash_order_doubt: Option<String>,
     pub(crate) multi_thread: MultiThread,
+    /// The searches with fewer and with more processors.
+    pub(crate) processors: Vec<Searched>,
     /// The searches with a late task, one for each flavor.
     pub(crate) late: Vec<Searched>,
     pub(crate) yields: Option<Searched>,
@@ -145,6 +143,11 @@ impl Survey {
     /// The first random incident that the limit on steps has left without a verdict.
     pub fn cut_incident(&self) -> Option<&Schedule> {
         self.incidents.as_ref()?.first_cut.as_ref()
+    }
+
+    /// The search of the test as it is written, if nothing but the seed can make a difference to that test.
+    pub(crate) fn seed_search(&self) -> Option<&Searched> {
+        self.as_written.as_ref().filter(|it| !self.first.offers_choices() && it.sampler.coverage().places.is_empty())
     }
 
     pub(crate) fn multi_thread_search(&self) -> Option<&Searched> {
@@ -187,11 +190,9 @@ impl Survey {
     /// The settings of the search with a late task, if a late task can make a difference to this test.
     pub(crate) fn lateness_settings(&self) -> Option<Settings> {
         let Self { first, requested, .. } = self;
-        let is_alone = !first.has(Fact::HasOrders) && !first.has(Fact::HasTasks);
-        let settings = if is_alone { requested.without(Switch::SlowTasks) } else { requested.clone() };
         let uses_time = first.has(Fact::UsesTime) || self.as_written.iter().any(|it| it.sampler.coverage().uses_time);
         let has_timers = uses_time && !first.has(Fact::PausesTime);
-        (settings.has_lateness() && has_timers).then(|| Risk::only(&Risk::LATE, &settings))
+        (requested.has_lateness() && has_timers).then(|| Risk::only(&Risk::LATE, requested))
     }
 
     /// The settings of the search with forced yields, if the test uses a resource at which tokio can force one.

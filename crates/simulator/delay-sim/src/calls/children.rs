@@ -150,7 +150,6 @@ wrap! {
     @kernel
 
     fn fork(sim) -> i32 {
-        programs::only_in_test(sim, "fork");
         sim.start_child(ptr::null(), "a child was started through `fork`, as for `pre_exec`", || fork::real())
     } else {
         if let Some(_start) = guard_plain_children() {

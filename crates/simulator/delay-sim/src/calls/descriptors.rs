@@ -146,7 +146,7 @@ impl Descriptor<'_> {
         if copy >= 0 && copy != self.fd {
             self.sim.devices.kernel.now(self.sim.scheduler).copy(self.fd, copy, closes_on_exec);
             own_file(self.sim.scheduler, &mut self.sim.devices.kernel, copy);
-            programs::own(self.sim, copy);
+            programs::own(self.sim, copy, closes_on_exec);
         }
         copy
     }
@@ -175,8 +175,13 @@ impl Descriptor<'_> {
     /// Makes a `call` that sets `FD_CLOEXEC` or clears it.
     fn set_closes_on_exec(&mut self, closes_on_exec: bool, call: impl FnOnce() -> i32) -> i32 {
         let table = self.sim.devices.kernel.table();
-        table.get_mut(self.fd).into_iter().for_each(|it| it.closes_on_exec = closes_on_exec);
-        if table.is_placeholder(self.fd) { 0 } else { call() }
+        let result = if table.is_placeholder(self.fd) { 0 } else { call() };
+        // The table has to know each descriptor that a child would inherit.
+        if result == 0 && !closes_on_exec && table.get(self.fd).is_none() {
+            programs::own(self.sim, self.fd, false);
+        }
+        self.sim.devices.kernel.table().get_mut(self.fd).into_iter().for_each(|it| it.closes_on_exec = closes_on_exec);
+        result
     }
 
     /// # Safety
@@ -278,13 +283,11 @@ wrap! {
     }
 
     fn close_range(sim, first: u32, last: u32, flags: i32) -> i32 {
-        programs::only_in_test(sim, "close_range");
         expose(sim);
         libc::syscall(libc::SYS_close_range, first, last, flags) as i32
     }
 
     fn closefrom(sim, first: i32) -> () {
-        programs::only_in_test(sim, "closefrom");
         expose(sim);
         closefrom::real(first);
     }
@@ -292,7 +295,7 @@ wrap! {
     // Only mio's and other runtimes' kind of eventfd is simulated. Any other may be meant for a child process.
     fn eventfd(sim, count: u32, flags: i32) -> i32 {
         if flags != libc::EFD_CLOEXEC | libc::EFD_NONBLOCK || !sim.scheduler.is_incident {
-            return programs::own(sim, eventfd::real(count, flags));
+            return programs::own(sim, eventfd::real(count, flags), flags & libc::EFD_CLOEXEC != 0);
         }
         let mut kernel = sim.devices.kernel.as_it_is(sim.scheduler);
         let counter = Counter::create(&mut kernel, count.into());

@@ -3,7 +3,7 @@
 use super::{
     buffers,
     descriptors::{Descriptor, expose, not_modelled},
-    paths::{is_own_link, read_link},
+    paths::{before_lookup, is_own_link, read_link},
 };
 use crate::{
     devices::{fault_points::Before, incident::Call},
@@ -22,11 +22,7 @@ use crate::{
     wire::Fact,
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
-use std::{
-    ffi::CStr,
-    path::{Path, PathBuf},
-    ptr,
-};
+use std::{ffi::CStr, path::Path, ptr};
 
 /// `RWF_DSYNC` and `RWF_SYNC`, and `RWF_APPEND`.
 const SYNCHRONOUS_WRITE: i32 = 0x2 | 0x4;
@@ -42,8 +38,15 @@ impl Name<'_> {
     /// # Safety
     /// The path of each name is null or a C string.
     pub(super) unsafe fn open(&mut self, flags: i32, mode: u32) -> i32 {
-        let name = (self.name.0, own_path(self.sim, self.name.1));
-        let (directory, path) = name;
+        self.open_by(flags, |(directory, path)| openat64::real(directory, path, flags, mode))
+    }
+
+    /// Makes a `call` that opens this name with these `flags`.
+    ///
+    /// # Safety
+    /// The path of the name is null or a C string.
+    pub(super) unsafe fn open_by(&mut self, flags: i32, call: impl Fn(At) -> i32) -> i32 {
+        let name @ (_, path) = (self.name.0, own_path(self.sim, self.name.1));
         // The number of processors must not depend on the machine's quotas, nor the number of steps on their layout.
         if !path.is_null() && CStr::from_ptr(path) == c"/proc/self/cgroup" {
             return fail(libc::ENOENT);
@@ -61,7 +64,7 @@ impl Name<'_> {
             &mut self.sim.devices.fault_points,
             name,
             flags,
-            || openat64::real(directory, path, flags, mode),
+            || call(name),
         );
         if fd >= 0
             && flags & libc::O_CREAT != 0
@@ -461,12 +464,7 @@ wrap! {
     }
 
     fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 as Statx {
-        // std first asks with a null path whether the kernel has this call. An empty path stands for the open file `directory`.
-        sim.before_looking_at_files(|| match path.as_ref() {
-            None => PathBuf::new(),
-            Some(0) => descriptor_path(directory),
-            Some(_) => resolve((directory, path)),
-        });
+        before_lookup(sim, (directory, path));
         let result = statx::real(directory, path, flags, mask, status);
         if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) {
             sim.epochs.file_times.translate(&mut *status, date);

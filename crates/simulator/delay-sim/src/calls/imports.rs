@@ -2,7 +2,7 @@
 //!
 //! The loader binds a program's imports to these functions. The test and the shared libraries keep libc's own.
 
-use super::{descriptors, signals};
+use super::{bindings, descriptors, signals};
 use crate::{
     loader::Loader,
     machine::{
@@ -19,8 +19,8 @@ use crate::{
     },
     wire::{Kind, SOCKETS},
 };
-use libc::c_void;
-use std::{mem, ptr};
+use libc::{c_char, c_void};
+use std::{ffi::CStr, mem, ptr};
 
 /// A constructor or `main`, with the arguments that glibc passes.
 type Entry = extern "C" fn(i32, Strings, Strings) -> i32;
@@ -94,8 +94,47 @@ extern "C" fn setsid() -> i32 {
 }
 
 extern "C" fn raise(signal: i32) -> i32 {
-    signals::raise(&mut sim(), signal);
-    0
+    signals::raise(&mut sim(), signal)
+}
+
+/// # Safety
+/// As for libc's function.
+unsafe extern "C" fn pthread_sigmask(how: i32, new: *const libc::sigset_t, old: *mut libc::sigset_t) -> i32 {
+    signals::change_mask(&mut sim(), how, new, old).err().unwrap_or(0)
+}
+
+/// # Safety
+/// As for libc's function.
+unsafe extern "C" fn sigprocmask(how: i32, new: *const libc::sigset_t, old: *mut libc::sigset_t) -> i32 {
+    signals::change_mask(&mut sim(), how, new, old).map_or_else(fail, |()| 0)
+}
+
+/// # Safety
+/// As for libc's function.
+unsafe extern "C" fn prctl(option: i32, a2: usize, a3: usize, a4: usize, a5: usize) -> i32 {
+    // Thread libraries and allocators use these, and do not depend on their effects.
+    const HARMLESS: [i32; 5] =
+        [libc::PR_SET_NAME, libc::PR_GET_NAME, libc::PR_SET_VMA, libc::PR_GET_THP_DISABLE, libc::PR_SET_THP_DISABLE];
+    /// rustix reads the auxiliary vector with this option.
+    const PR_GET_AUXV: i32 = 0x4155_5856;
+    if !HARMLESS.contains(&option) && option != PR_GET_AUXV {
+        needs_real_process(&mut sim(), &format!("calls `prctl` with the option {option}"));
+    }
+    libc::prctl(option, a2, a3, a4, a5)
+}
+
+/// A function that a program looks up while it runs is bound like an import.
+///
+/// # Safety
+/// As for libc's function.
+unsafe extern "C" fn dlsym(library: *mut c_void, name: *const c_char) -> usize {
+    // For an executable, the next library is the first one.
+    let usual = libc::dlsym(if library == libc::RTLD_NEXT { libc::RTLD_DEFAULT } else { library }, name);
+    if usual.is_null() {
+        0
+    } else {
+        address(sim().programs, &CStr::from_ptr(name).to_string_lossy(), usual.expose_provenance())
+    }
 }
 
 extern "C" fn sigaction(
@@ -156,23 +195,8 @@ extern "C" fn nothing() -> usize {
     0
 }
 
-/// The function that a program gets for the import with this `name`, unless that is the usual one.
-pub(super) fn replacement(name: &str) -> Option<usize> {
-    macro_rules! need_real_process {
-        ($($function:ident)*) => {$(
-            if name == stringify!($function) {
-                extern "C" fn refuse() -> ! {
-                    needs_real_process(&mut sim(), concat!("calls `", stringify!($function), "`"))
-                }
-                return Some(refuse as *const () as usize);
-            }
-        )*};
-    }
-    need_real_process! {
-        vfork daemon forkpty execl execle execlp execv execve execvp execvpe fexecve chroot unshare setns
-        setuid setgid seteuid setegid setreuid setregid setresuid setresgid setgroups setpgid
-        pause sigsuspend sigwait sigwaitinfo sigtimedwait signalfd killpg pthread_kill pthread_exit
-    }
+/// The address that a program gets for the import with this `name`, whose `usual` address is 0 if no library has it.
+pub(super) fn address(programs: &mut Programs, name: &str, usual: usize) -> usize {
     let function: *const () = match name {
         "exit" => exit as _,
         "_exit" | "_Exit" | "quick_exit" => exit_at_once as _,
@@ -182,14 +206,18 @@ pub(super) fn replacement(name: &str) -> Option<usize> {
         "setsid" => setsid as _,
         "raise" => raise as _,
         "sigaction" => sigaction as _,
+        "pthread_sigmask" => pthread_sigmask as _,
+        "sigprocmask" => sigprocmask as _,
+        "prctl" => prctl as _,
+        "dlsym" => dlsym as _,
         "signal" | "bsd_signal" => signal as _,
         "pthread_key_create" => pthread_key_create as _,
         "pthread_key_delete" => pthread_key_delete as _,
         "lockf" | "lockf64" => lockf as _,
         "__cxa_finalize" | "__register_atfork" | "sigaltstack" => nothing as _,
-        _ => return None,
+        _ => return bindings::bind(programs, name, usual),
     };
-    Some(function as usize)
+    function as usize
 }
 
 // libgcc's unwinder asks this for each frame, and knows only the libraries that glibc has loaded. The last of the `bases` is the function.

@@ -11,7 +11,7 @@ use crate::{
         Wait,
         node_clock::{NodeClock, deadline_after},
     },
-    turns::Sim,
+    turns::{Sim, programs::needs_real_process},
 };
 use libc::{c_long, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, pthread_spinlock_t, sem_t, timespec};
 use std::ptr;
@@ -58,6 +58,10 @@ impl Word<'_> {
 
     /// Returns whether another thread has ended the wait before the `deadline`.
     fn wait(&mut self, deadline: Option<u64>) -> bool {
+        // Each program maps the lock at another address, and the kernel has to release a robust lock when its holder dies.
+        if self.sim.programs.are_in_use() && self.sim.files.mappings.position(self.address).is_some() {
+            needs_real_process(self.sim, "waits for a lock in shared memory");
+        }
         self.sim.mark_wait();
         // std's compiled code uses the word on both sides of the wait, without steps.
         self.sim.touch(self.address, Use::Write);

@@ -23,7 +23,7 @@
 //!    | waits | `sim.block(wait, deadline)`, or `Descriptor::retry`; the call that ends the wait uses `Scheduler::wake` |
 //!    | cannot be simulated | `sim.refuse("..")`, which leaves the test open |
 //!
-//! 3. If programs also make the call by its number, add it to `namesake` in `syscalls.rs`.
+//! 3. Give the function its class in `catalogue/functions.rs`. If programs also make the call by its number, add it to `namesake` in `syscalls.rs`.
 //! 4. Add a test to `cargo-delay/tests/unchanged/correct.rs`. The end-to-end tests run that file both with and without the simulator.
 //!
 //! A new step needs no special care for saved traces. They are migrated when they are loaded, and the search around a pin finds
@@ -42,6 +42,7 @@
 pub(crate) mod wrap;
 pub(crate) mod allocator;
 mod ancillary;
+mod bindings;
 mod buffers;
 mod children;
 pub(crate) mod confined;
@@ -56,6 +57,7 @@ mod lookups;
 mod maps;
 mod paths;
 mod process;
+mod process_ids;
 mod programs;
 mod readiness;
 mod record_locks;

@@ -1,9 +1,14 @@
-//! The functions on paths at which the simulator never switches threads. They have wrappers so that the guard (`real/guard/`) can refuse or redirect them.
+//! The functions that look up a path or change its metadata. They have wrappers so that the guard (`real/guard/`) can refuse or redirect
+//! them. Those that tell whether a file exists are also steps.
 
 use super::{files, syscalls::guarded_system_call};
 use crate::{
     machine::errno::{fail, set_errno},
-    real::guard::{self, executables},
+    memory::KERNEL,
+    real::{
+        files::{At, descriptor_path, resolve},
+        guard::{self, executables},
+    },
     turns::Sim,
     wire::Fact,
 };
@@ -31,13 +36,10 @@ macro_rules! guard {
 
 // Arguments that the guard does not read are passed on as the registers hold them.
 guard! {
-
-    Stat [access, eaccess, euidaccess, statfs, statfs64, statvfs, statvfs64] (path: *const c_char, a: usize => i32);
+    Stat [statfs, statfs64, statvfs, statvfs64] (path: *const c_char, a: usize => i32);
     Opendir [scandir, scandir64] (path: *const c_char, a: usize, b: usize, c: usize => i32);
     Stat [getxattr, listxattr] (path: *const c_char, a: usize, b: usize, c: usize => isize);
     Lstat [lgetxattr, llistxattr] (path: *const c_char, a: usize, b: usize, c: usize => isize);
-    Fstatat [faccessat] (directory: i32, path: *const c_char, a: usize, flags: i32 => i32);
-    Readlinkat [readlinkat] (directory: i32, path: *const c_char, a: usize, b: usize => isize);
     InotifyAddWatch [inotify_add_watch] (fd: i32, path: *const c_char, mask: u32 => i32);
     Openat [__openat_2, __openat64_2] (directory: i32, path: *const c_char, flags: i32 => i32);
     Mkdir [mkfifo, mknod] (path: *const c_char, a: usize, b: usize => i32);
@@ -50,6 +52,64 @@ guard! {
     Fchownat [fchownat] (directory: i32, path: *const c_char, a: usize, b: usize, flags: i32 => i32);
 }
 
+/// The step before a call that reads the metadata of a `name`.
+///
+/// # Safety
+/// The path of the name is null or a C string.
+pub(super) unsafe fn before_lookup(sim: &mut Sim, name @ (directory, path): At) {
+    // std first asks with a null path whether the kernel has `statx`. An empty path stands for the open file `directory`.
+    sim.before_looking_at_files(|| match path.as_ref() {
+        None => PathBuf::new(),
+        Some(0) => descriptor_path(directory),
+        Some(_) => resolve(name),
+    });
+}
+
+wrap! {
+    @kernel
+
+    fn access(sim, path: *const c_char, mode: i32) -> i32 as Stat {
+        before_lookup(sim, (libc::AT_FDCWD, path));
+        access::real(path, mode)
+    }
+
+    fn eaccess(sim, path: *const c_char, mode: i32) -> i32 as Stat {
+        sim.as_program(|| faccessat(libc::AT_FDCWD, path, mode, libc::AT_EACCESS))
+    }
+
+    fn euidaccess(sim, path: *const c_char, mode: i32) -> i32 as Stat {
+        sim.as_program(|| eaccess(path, mode))
+    }
+
+    fn faccessat(sim, directory: i32, path: *const c_char, mode: i32, flags: i32) -> i32 as Fstatat {
+        before_lookup(sim, (directory, path));
+        faccessat::real(directory, path, mode, flags)
+    }
+
+    fn readlinkat(sim, directory: i32, path: *const c_char, buffer: *mut c_char, size: usize) -> isize as Readlinkat {
+        if directory == libc::AT_FDCWD { return sim.as_program(|| files::readlink(path, buffer, size)); }
+        before_lookup(sim, (directory, path));
+        readlinkat::real(directory, path, buffer, size)
+    }
+}
+
+/// `fstatat`, which is a step in a simulated thread.
+///
+/// # Safety
+/// As for libc's function.
+unsafe fn status_of(name @ (directory, path): At, status: usize, flags: i32) -> i32 {
+    let call = || {
+        guarded_system_call(
+            libc::SYS_newfstatat,
+            [directory as usize, path.expose_provenance(), status, flags as usize, 0, 0],
+        ) as i32
+    };
+    let Some(mut sim) = Sim::enter() else { return call() };
+    before_lookup(&mut sim, name);
+    sim.memory.synchronise(KERNEL);
+    call()
+}
+
 /// Defines `stat` and its relatives. Before 2.33, glibc does not export them, so these make the system call themselves.
 macro_rules! stat {
     ($([$($name:ident),+] $parameters:tt => $arguments:expr;)*) => { $($(stat!(@one $name $parameters $arguments);)+)* };
@@ -57,20 +117,17 @@ macro_rules! stat {
         /// # Safety
         /// As for libc's function.
         #[unsafe(no_mangle)]
-        unsafe extern "C" fn $name $parameters -> i32 {
-            let (directory, path, status, flags): (i32, usize, usize, i32) = $arguments;
-            let arguments = [directory as usize, path, status, flags as usize, 0, 0];
-            // In a simulated thread, the guard's own calls would otherwise be steps of the program.
-            let _sim = Sim::enter();
-            guarded_system_call(libc::SYS_newfstatat, arguments) as i32
+        pub(super) unsafe extern "C" fn $name $parameters -> i32 {
+            let (directory, path, status, flags) = $arguments;
+            status_of((directory, path), status, flags)
         }
     };
 }
 
 stat! {
-    [stat, stat64] (path: usize, status: usize) => (libc::AT_FDCWD, path, status, 0);
-    [lstat, lstat64] (path: usize, status: usize) => (libc::AT_FDCWD, path, status, libc::AT_SYMLINK_NOFOLLOW);
-    [fstatat, fstatat64] (directory: i32, path: usize, status: usize, flags: i32) => (directory, path, status, flags);
+    [stat, stat64] (path: *const c_char, status: usize) => (libc::AT_FDCWD, path, status, 0);
+    [lstat, lstat64] (path: *const c_char, status: usize) => (libc::AT_FDCWD, path, status, libc::AT_SYMLINK_NOFOLLOW);
+    [fstatat, fstatat64] (directory: i32, path: *const c_char, status: usize, flags: i32) => (directory, path, status, flags);
 }
 
 /// The file of a shared memory object. libc would open that file without passing through the wrappers.

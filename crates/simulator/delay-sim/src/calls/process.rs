@@ -1,12 +1,12 @@
 //! The calls that act on the whole process. After most of those, the process cannot run another execution.
 
-use super::descriptors::expose;
+use super::{descriptors::expose, process_ids::only_on_real_process};
 use crate::{
     machine::{frames, snapshot},
     real::programs::Programs,
-    turns::{Sim, crashes::Node, nodes},
+    turns::{Sim, crashes::Node, nodes, programs::needs_real_process},
 };
-use libc::c_void;
+use libc::rlimit64;
 
 /// The exit code with which `delay-testkit` and `delay-tokio` end the whole test after a panic.
 const PANIC_CODE: i32 = 101;
@@ -36,6 +36,18 @@ fn exit_node(sim: &mut Sim, code: i32) -> ! {
     Node { sim, host }.exit(code & 0xff)
 }
 
+/// The running program is about to set a `new` limit on a `resource`, which all programs share.
+fn before_new_limit(sim: &mut Sim, resource: u32, new: Option<&rlimit64>) {
+    let (Some(new), mut old) = (new, rlimit64 { rlim_cur: 0, rlim_max: 0 }) else { return };
+    // SAFETY: the call writes only that local.
+    let is_known = unsafe { libc::getrlimit64(resource, &raw mut old) } == 0;
+    if sim.programs.child().is_some() && is_known && new.rlim_cur < old.rlim_cur {
+        needs_real_process(sim, "lowers a limit on its resources");
+    }
+    snapshot::spend();
+    expose(sim);
+}
+
 wrap! {
     fn exit(sim, code: i32) -> () where ends_node(code) => { exit_node(sim, code) }
 
@@ -48,20 +60,22 @@ wrap! {
         getpid::real()
     }
 
-    fn setrlimit(sim, resource: u32, limit: *const c_void) -> i32 {
-        snapshot::spend();
-        expose(sim);
+    fn setrlimit(sim, resource: u32, limit: *const rlimit64) -> i32 {
+        before_new_limit(sim, resource, limit.as_ref());
         setrlimit::real(resource, limit)
     }
 
-    fn setrlimit64(sim, resource: u32, limit: *const c_void) -> i32 {
-        snapshot::spend();
-        expose(sim);
-        setrlimit64::real(resource, limit)
+    fn setrlimit64(sim, resource: u32, limit: *const rlimit64) -> i32 {
+        sim.as_program(|| setrlimit(resource, limit))
     }
 
-    fn prlimit64(sim, process: i32, resource: u32, new: *const c_void, old: *mut c_void) -> i32 {
-        if !new.is_null() { snapshot::spend(); expose(sim); }
-        prlimit64::real(process, resource, new, old)
+    fn prlimit(sim, process: i32, resource: u32, new: *const rlimit64, old: *mut rlimit64) -> i32 {
+        only_on_real_process(sim, "prlimit", &[process as usize]);
+        before_new_limit(sim, resource, new.as_ref());
+        prlimit::real(process, resource, new, old)
+    }
+
+    fn prlimit64(sim, process: i32, resource: u32, new: *const rlimit64, old: *mut rlimit64) -> i32 {
+        sim.as_program(|| prlimit(process, resource, new, old))
     }
 }

@@ -1,7 +1,8 @@
 //! What a program and its parent ask of the kernel: waiting for a child, and the descriptors and directory of a process.
 
-use super::descriptors::Descriptor;
+use super::{descriptors::Descriptor, process_ids::names_program};
 use crate::{
+    catalogue::system_calls,
     history::races::Use,
     kernel::{Counter, Object, descriptors::FdKind},
     machine::{errno::fail, frames},
@@ -10,7 +11,7 @@ use crate::{
         programs::{Program, Programs},
         surroundings::open_directory,
     },
-    scheduler::{Wait, programs::TEST},
+    scheduler::{Wait, programs::TEST, signals::Interruption},
     turns::{
         Sim,
         conflicts::{self, Subject},
@@ -20,22 +21,17 @@ use crate::{
 };
 use libc::{c_char, c_long};
 
-/// The system calls that would act on the whole real process.
-const PROCESS_CALLS: [c_long; 6] =
-    [libc::SYS_exit_group, libc::SYS_execve, libc::SYS_clone, libc::SYS_kill, libc::SYS_tgkill, libc::SYS_close_range];
-
-/// Returns only if the test itself calls this `function`, which would act on all programs.
-pub(super) fn only_in_test(sim: &mut Sim, function: &str) {
-    if sim.programs.child().is_some() {
-        needs_real_process(sim, &format!("calls `{function}`"));
-    }
-}
-
-/// Returns `fd`, which is a new real descriptor or an error. The end of the running program closes that descriptor.
-pub(super) fn own(sim: &mut Sim, fd: i32) -> i32 {
-    if sim.programs.child().is_some() {
+/// Returns `fd`, which is a new real descriptor or an error. The end of the running program closes that descriptor. Unless it
+/// `closes_on_exec`, a child would inherit it.
+pub(super) fn own(sim: &mut Sim, fd: i32, closes_on_exec: bool) -> i32 {
+    if sim.programs.child().is_some() || !closes_on_exec {
         let program = sim.programs.running;
-        sim.devices.kernel.table().entry(fd).into_iter().for_each(|it| it.program = program);
+        sim.devices
+            .kernel
+            .table()
+            .entry(fd)
+            .into_iter()
+            .for_each(|it| (it.program, it.closes_on_exec) = (program, closes_on_exec));
     }
     fd
 }
@@ -153,7 +149,9 @@ fn wait(sim: &mut Sim, process: i32, options: i32) -> Option<Result<Option<usize
             sim.polled(0);
             return Some(Ok(None));
         }
-        sim.block(Wait::Program(me), None);
+        if let Err(errno) = sim.block_until_signal(Wait::Program(me), None, Interruption::UnlessRestarted) {
+            return Some(Err(errno));
+        }
     }
 }
 
@@ -219,10 +217,17 @@ pub(super) fn system_call(sim: &mut Sim, number: c_long, first: i32) -> Option<c
         }
         _ if sim.programs.child().is_none() => None,
         libc::SYS_getpid => Some(Programs::id(sim.programs.running).into()),
-        _ if PROCESS_CALLS.contains(&number) => {
-            needs_real_process(sim, &format!("makes the system call number {number}"))
-        }
         _ => None,
+    }
+}
+
+/// Returns only if a system call that is not modelled may reach the kernel. `arguments` are its first two.
+pub(super) fn check_system_call(sim: &mut Sim, number: c_long, arguments: [usize; 2]) {
+    if sim.programs.are_in_use() && !system_calls::is_harmless(number) {
+        let is_on_pidfd = matches!(sim.devices.kernel.object(arguments[0] as i32), Some(Object::Counter(_)));
+        if sim.programs.child().is_some() || is_on_pidfd || names_program(sim, &arguments) {
+            needs_real_process(sim, &format!("makes {}", system_calls::description(number)));
+        }
     }
 }
 
@@ -240,9 +245,9 @@ fn changed_directory(sim: &mut Sim, result: i32) -> i32 {
 ///
 /// # Safety
 /// `fds` can be read if the result is 0.
-unsafe fn made_pipe(sim: &mut Sim, fds: *mut [i32; 2], result: i32) -> i32 {
+unsafe fn made_pipe(sim: &mut Sim, fds: *mut [i32; 2], flags: i32, result: i32) -> i32 {
     if result == 0 {
-        (*fds).into_iter().for_each(|fd| _ = own(sim, fd));
+        (*fds).into_iter().for_each(|fd| _ = own(sim, fd, flags & libc::O_CLOEXEC != 0));
     }
     result
 }
@@ -262,14 +267,18 @@ wrap! {
     }
 
     fn pipe(sim, fds: *mut [i32; 2]) -> i32 {
-        made_pipe(sim, fds, pipe::real(fds))
+        made_pipe(sim, fds, 0, pipe::real(fds))
     }
 
     fn pipe2(sim, fds: *mut [i32; 2], flags: i32) -> i32 {
-        made_pipe(sim, fds, pipe2::real(fds, flags))
+        made_pipe(sim, fds, flags, pipe2::real(fds, flags))
     }
 
     fn inotify_init1(sim, flags: i32) -> i32 {
-        own(sim, inotify_init1::real(flags))
+        own(sim, inotify_init1::real(flags), flags & libc::IN_CLOEXEC != 0)
+    }
+
+    fn memfd_create(sim, name: *const c_char, flags: u32) -> i32 {
+        own(sim, memfd_create::real(name, flags), flags & libc::MFD_CLOEXEC != 0)
     }
 }

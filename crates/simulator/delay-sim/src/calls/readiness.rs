@@ -1,10 +1,11 @@
 //! Waiting for descriptors. The real kernel says which of its own are ready, and the simulated one knows the rest.
 
-use super::descriptors::Descriptor;
+use super::{descriptors::Descriptor, signals::wait_with_mask};
 use crate::{
     history::races::Use,
     kernel::{Object, descriptors::FdKind},
     machine::{errno::fail, real_time::nanoseconds},
+    memory::KERNEL,
     real::{
         descriptor::{events_of, has_real_events, is_ready, timeout},
         placeholders,
@@ -12,11 +13,12 @@ use crate::{
     scheduler::{
         Wait,
         node_clock::{NodeClock, deadline_after},
+        signals::Interruption,
     },
     turns::Sim,
     wire::{MILLISECOND, SOCKETS},
 };
-use libc::{c_void, epoll_event, pollfd};
+use libc::{epoll_event, pollfd, sigset_t, timespec};
 use std::slice;
 
 /// A negative time has no end.
@@ -28,7 +30,8 @@ impl Descriptor<'_> {
     /// Waits until this blocking descriptor has one of the `events`. Returns false after the socket's timeout.
     pub(super) fn await_events(&mut self, events: i16) -> bool {
         let fd = self.fd;
-        self.sim.await_any(&[(fd, events)], timeout(&self.sim.devices.kernel, fd, events))
+        self.sim.await_any(&[(fd, events)], timeout(&self.sim.devices.kernel, fd, events), Interruption::Never)
+            == Ok(true)
     }
 
     /// Repeats a `call` that does not block for as long as the program's own would, which is until the socket's timeout.
@@ -52,7 +55,9 @@ impl Descriptor<'_> {
             };
             let time = timeout(&self.sim.devices.kernel, fd, events)
                 .map(|time| NodeClock::of(self.sim.scheduler).virtual_duration(time));
-            if !self.sim.block(wait, time.map(|time| began.saturating_add(time))) {
+            // Linux does not restart a call on a socket that has a timeout.
+            let interruption = if time.is_some() { Interruption::Always } else { Interruption::UnlessRestarted };
+            if !self.sim.block_until_signal(wait, time.map(|time| began.saturating_add(time)), interruption)? {
                 return Err(libc::EAGAIN);
             }
         }
@@ -120,12 +125,14 @@ impl Descriptor<'_> {
 
     /// # Safety
     /// `events` has room for `most` events.
-    unsafe fn epoll_wait(&mut self, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
+    unsafe fn epoll_wait(&mut self, events: *mut epoll_event, most: i32, time: Option<u64>) -> i32 {
         let fd = self.fd;
         let Some(Object::Epoll(epoll)) = self.sim.devices.kernel.object(fd).filter(|_| most > 0) else {
             return epoll_wait::real(fd, events, most, 0);
         };
-        self.sim.await_any(&[(fd, libc::POLLIN)], from_milliseconds(milliseconds));
+        if let Err(errno) = self.sim.await_any(&[(fd, libc::POLLIN)], time, Interruption::Always) {
+            return fail(errno);
+        }
         let is_quiet =
             self.sim.outside.quiet_epolls.contains(fd, libc::POLLIN) || !has_real_events(&self.sim.devices.kernel, fd);
         let real = if is_quiet { 0 } else { epoll_wait::real(fd, events, most, 0).max(0) as usize };
@@ -138,8 +145,8 @@ impl Descriptor<'_> {
 }
 
 impl Sim {
-    /// Returns whether one of `fds` became ready within the time.
-    fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>) -> bool {
+    /// Returns whether one of `fds` became ready within the time, or `EINTR`.
+    fn await_any(&mut self, fds: &[(i32, i16)], time: Option<u64>, interruption: Interruption) -> Result<bool, i32> {
         self.touch(SOCKETS, Use::Read);
         let streams: Option<Vec<_>> = self
             .programs
@@ -152,19 +159,22 @@ impl Sim {
             self.outside.quiet_epolls.clear_if_in_use();
         }
         while !self.outside.quiet_epolls.is_any_ready(&self.devices.kernel.now(self.scheduler), fds) {
-            if time == Some(0) || !self.block(Wait::Io(fds.to_vec()), deadline) {
-                return false;
+            if time == Some(0) || !self.block_until_signal(Wait::Io(fds.to_vec()), deadline, interruption)? {
+                return Ok(false);
             }
         }
-        true
+        Ok(true)
     }
 
     /// # Safety
     /// `fds` points to `count` entries, which nothing else uses during the call.
     unsafe fn poll(&mut self, fds: *mut pollfd, count: libc::nfds_t, time: Option<u64>) -> i32 {
         let asked = if count == 0 { &mut [] } else { slice::from_raw_parts_mut(fds, count as usize) };
-        let is_any_ready =
-            self.await_any(&asked.iter().map(|asked| (asked.fd, asked.events)).collect::<Vec<_>>(), time);
+        let wanted: Vec<_> = asked.iter().map(|asked| (asked.fd, asked.events)).collect();
+        let is_any_ready = match self.await_any(&wanted, time, Interruption::Always) {
+            Ok(is_any_ready) => is_any_ready,
+            Err(errno) => return fail(errno),
+        };
         for one in &mut *asked {
             one.revents =
                 if is_any_ready || time != Some(0) { events_of(&self.devices.kernel, one.fd, one.events) } else { 0 };
@@ -197,18 +207,40 @@ wrap! {
     }
 
     fn epoll_wait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32) -> i32 {
-        Descriptor { sim, fd: epoll }.epoll_wait(events, most, milliseconds)
+        Descriptor { sim, fd: epoll }.epoll_wait(events, most, from_milliseconds(milliseconds))
     }
 
-    fn epoll_pwait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32, signals: *const c_void) -> i32 {
-        Descriptor { sim, fd: epoll }.epoll_wait(events, most, milliseconds)
+    fn epoll_pwait(sim, epoll: i32, events: *mut epoll_event, most: i32, milliseconds: i32, mask: *const sigset_t) -> i32 {
+        wait_with_mask(sim, mask.as_ref(), |sim| Descriptor { sim, fd: epoll }.epoll_wait(events, most, from_milliseconds(milliseconds)))
     }
 
     fn poll(sim, fds: *mut pollfd, count: libc::nfds_t, milliseconds: i32) -> i32 {
         sim.poll(fds, count, from_milliseconds(milliseconds))
     }
 
-    fn ppoll(sim, fds: *mut pollfd, count: libc::nfds_t, time: *const libc::timespec, signals: *const c_void) -> i32 {
-        sim.poll(fds, count, time.as_ref().map(nanoseconds))
+    fn ppoll(sim, fds: *mut pollfd, count: libc::nfds_t, time: *const timespec, mask: *const sigset_t) -> i32 {
+        wait_with_mask(sim, mask.as_ref(), |sim| sim.poll(fds, count, time.as_ref().map(nanoseconds)))
     }
+}
+
+/// Not a wrapper, because older versions of glibc lack this function.
+///
+/// # Safety
+/// As for libc's function.
+#[unsafe(no_mangle)]
+pub(super) unsafe extern "C" fn epoll_pwait2(
+    epoll: i32,
+    events: *mut epoll_event,
+    most: i32,
+    time: *const timespec,
+    mask: *const sigset_t,
+) -> i32 {
+    let Some(mut sim) = Sim::enter() else {
+        return libc::syscall(libc::SYS_epoll_pwait2, epoll, events, most, time, mask, size_of::<u64>()) as i32;
+    };
+    let time = time.as_ref().map(nanoseconds);
+    let result =
+        wait_with_mask(&mut sim, mask.as_ref(), |sim| Descriptor { sim, fd: epoll }.epoll_wait(events, most, time));
+    sim.memory.synchronise(KERNEL);
+    result
 }

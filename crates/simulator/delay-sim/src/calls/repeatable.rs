@@ -15,9 +15,6 @@ use crate::{
 use libc::{c_char, c_void, timespec};
 use std::ffi::CStr;
 
-/// With one, some crates would take paths without synchronisation.
-const PROCESSORS: usize = 2;
-
 /// The beginnings of the variables that the command sets for each run.
 const OUR_VARIABLES: [&str; 5] = ["CARGO", "INSTA_UPDATE", "INSTA_WORKSPACE_ROOT", "RUST_BACKTRACE", "TMPDIR"];
 
@@ -39,11 +36,27 @@ impl Sim {
         self.epochs.draws_fresh_bytes(&mut self.scheduler.facts)
     }
 
+    /// The program asks for the number of processors.
+    fn count_processors(&mut self) -> u32 {
+        let (site, processors) = (frames::site(), self.scheduler.schedule.settings.processors());
+        if site.caller != 0 {
+            self.scheduler.facts.set_once(Fact::Processors, &processors);
+        }
+        if site.is_direct() {
+            self.scheduler.facts.learn(Fact::CountsProcessors);
+            self.devices.tasks.workers.counts_processors(self.scheduler);
+        }
+        processors
+    }
+
     fn read_clock(&mut self, clock: i32) -> timespec {
         let call = frames::walk();
         self.before(call, Kind::Read, 0);
         // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
         let site = call.site;
+        if site.caller != 0 && !call.is_logging {
+            self.scheduler.facts.learn(Fact::UsesSeed);
+        }
         if is_date(clock) && site.own != 0 {
             self.scheduler.facts.learn(Fact::ReadsDate);
         } else if site.is_direct() {
@@ -81,8 +94,8 @@ wrap! {
 
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
         if flags & libc::GRND_INSECURE == 0 && sim.draws_real_bytes() { return getrandom::real(buffer, length, flags); }
-        if flags & libc::GRND_INSECURE != 0 && frames::site().own != 0 && sim.programs.child().is_none() {
-            sim.scheduler.facts.learn(Fact::DrawsHashKeys);
+        if flags & libc::GRND_INSECURE != 0 && frames::site().caller != 0 {
+            sim.scheduler.facts.learn(Fact::UsesSeed);
         }
         fill(sim, buffer, length)
     }
@@ -112,9 +125,21 @@ wrap! {
     }
 
     fn sched_getaffinity(sim, process: i32, bytes: usize, set: *mut libc::cpu_set_t) -> i32 {
-        if frames::site().is_direct() { sim.scheduler.facts.learn(Fact::CountsProcessors); }
+        let mask = ((1_u32 << sim.count_processors()) - 1).to_le_bytes();
         set.cast::<u8>().write_bytes(0, bytes);
-        set.cast::<u8>().write_bytes((1 << PROCESSORS) - 1, bytes.min(1));
+        set.cast::<u8>().copy_from(mask.as_ptr(), bytes.min(mask.len()));
+        0
+    }
+
+    fn get_nprocs(sim) -> i32 {
+        sim.count_processors() as i32
+    }
+
+    fn sysconf(sim, name: i32) -> libc::c_long where name == libc::_SC_NPROCESSORS_ONLN => {
+        sim.count_processors().into()
+    }
+
+    fn sched_getcpu(_sim) -> i32 {
         0
     }
 }

@@ -9,13 +9,11 @@ use crate::{
     turns::{
         Sim,
         conflicts::Subject,
-        programs::{Target, call_handler, end_running, needs_real_process, real_action},
+        programs::{end_running, needs_real_process},
+        signals::{self, SIGNAL_MAX, bits, real_action},
     },
     wire::{Fact, Kind, Relevance, SOCKETS},
 };
-
-/// The highest number of a signal.
-const SIGNAL_MAX: i32 = 64;
 
 /// Such as `SIGTERM`, or `signal 40`.
 fn name(signal: i32) -> String {
@@ -55,11 +53,11 @@ pub(super) fn kill(sim: &mut Sim, process: i32, signal: i32) -> Option<i32> {
         if signal != 0 && program != me && sim.programs.all[program].status.is_none() {
             let target = if program == TEST { "the test" } else { &sim.programs.all[program].name };
             sim.scheduler.note(Kind::Note, frames::site(), 0, format!("sends {} to {target}", name(signal)));
-            Target { sim, program }.signal(signal);
+            signals::send(sim, program, signal);
         }
     }
     if signal != 0 && targets.contains(&me) {
-        raise(sim, signal);
+        signals::send_to_own_program(sim, signal);
     }
     Some(if targets.is_empty() { fail(libc::ESRCH) } else { 0 })
 }
@@ -81,18 +79,53 @@ pub(super) fn race_with_ready_threads(sim: &mut Sim, program: usize) {
     }
 }
 
-/// The running program gets a `signal` on the running thread.
-pub(super) fn raise(sim: &mut Sim, signal: i32) {
-    let program = sim.programs.running;
-    let action = sim.programs.all[program].resources.signal_actions.get(&signal);
-    if let Some(handler) = action.map(|it| it.sa_sigaction).filter(|handler| *handler > libc::SIG_IGN) {
-        // SAFETY: the program has installed that handler.
-        return sim.as_program(|| unsafe { call_handler(handler, signal) });
+/// `raise` in a program.
+pub(super) fn raise(sim: &mut Sim, signal: i32) -> i32 {
+    match signal {
+        0 => {}
+        1..=SIGNAL_MAX => _ = signals::raise(sim, signal),
+        _ => return fail(libc::EINVAL),
     }
-    Target { sim, program }.signal(signal);
-    if sim.scheduler.me().has_crashed {
-        sim.switch();
+    0
+}
+
+/// `pthread_sigmask` in a program.
+///
+/// # Safety
+/// `new` is null or can be read, and `old` is null or can be written.
+pub(super) unsafe fn change_mask(
+    sim: &mut Sim,
+    how: i32,
+    new: *const libc::sigset_t,
+    old: *mut libc::sigset_t,
+) -> Result<(), i32> {
+    let before = sim.scheduler.me().signals.mask;
+    let after = match (new.as_ref().map(bits), how) {
+        (None, _) => before,
+        (Some(set), libc::SIG_BLOCK) => before | set,
+        (Some(set), libc::SIG_UNBLOCK) => before & !set,
+        (Some(set), libc::SIG_SETMASK) => set,
+        _ => return Err(libc::EINVAL),
+    };
+    if !old.is_null() {
+        old.write_bytes(0, 1);
+        old.cast::<u64>().write(before);
     }
+    if after != before {
+        step(sim);
+        Subject::Life(sim.programs.running).touch(sim, Use::Read);
+        signals::set_mask(sim, after);
+    }
+    Ok(())
+}
+
+/// Makes a `call` that waits with another `mask`, as `ppoll` does. Only the threads of programs have masks of their own.
+pub(super) fn wait_with_mask(sim: &mut Sim, mask: Option<&libc::sigset_t>, call: impl FnOnce(&mut Sim) -> i32) -> i32 {
+    let Some(mask) = mask.filter(|_| sim.programs.child().is_some()) else { return call(sim) };
+    let before = sim.scheduler.me().signals.mask;
+    let result = if signals::set_mask(sim, bits(mask)) { fail(libc::EINTR) } else { call(sim) };
+    signals::set_mask(sim, before);
+    result
 }
 
 /// Ends the running program as `abort` does.

@@ -2,6 +2,7 @@
 
 use super::{files::own_path, imports, programs::copy_stream, record_locks};
 use crate::{
+    kernel::descriptors::Descriptor,
     loader::{self, Image, Loader},
     machine::frames,
     real::{
@@ -21,7 +22,6 @@ use crate::{
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
 use std::{
-    collections::btree_map::Entry,
     ffi::{CStr, OsStr},
     io,
     os::unix::ffi::OsStrExt as _,
@@ -64,9 +64,9 @@ impl Request {
         let executable = &loader.executables[index];
         let obstacle = |why: &str| format!("`{}` {why}", executable.origin.name);
         self.check(sim, executable, &actions).map_err(obstacle)?;
-        if let Entry::Vacant(entry) = sim.programs.imports.entry(index) {
-            let imports = loader::resolve(executable, imports::replacement).map_err(|why| obstacle(&why))?;
-            entry.insert(imports);
+        if !sim.programs.imports.contains_key(&index) {
+            let addresses = loader::resolve(executable, |name, usual| imports::address(sim.programs, name, usual));
+            sim.programs.imports.insert(index, addresses.map_err(|why| obstacle(&why))?);
         }
         let image = free_copy(sim, loader, index).map_err(|error| obstacle(&format!("cannot be loaded: {error}")))?;
         let surroundings = self.surroundings(sim, directory.as_deref(), &actions);
@@ -111,7 +111,7 @@ impl Request {
                 Err("is among the `real-binaries`")
             }
             Some(why) => Err(why),
-            None if count != actions.len() || !actions.iter().all(is_known) => {
+            None if count != actions.len() || !actions.iter().all(is_known) || has_inheritable_descriptor(sim) => {
                 Err("gets more descriptors than its three streams")
             }
             None => Ok(()),
@@ -190,6 +190,16 @@ impl Request {
         self.id.as_mut().into_iter().for_each(|id| *id = Programs::id(number));
         0
     }
+}
+
+/// Whether the running program has a descriptor without `FD_CLOEXEC`, apart from its streams. A child would get a copy with the same number.
+fn has_inheritable_descriptor(sim: &Sim) -> bool {
+    let table = &sim.devices.kernel.descriptors;
+    let is_own = |(fd, it): &(i32, &Descriptor)| *fd > libc::STDERR_FILENO && it.program == sim.programs.running;
+    // The table does not know the flags of every real descriptor.
+    // SAFETY: the call takes no pointer.
+    let is_inherited = |fd| table.is_placeholder(fd) || unsafe { libc::fcntl(fd, libc::F_GETFD) } == 0;
+    table.iter().filter(is_own).any(|(fd, it)| !it.closes_on_exec && is_inherited(fd))
 }
 
 /// Makes the test the first program, before it starts another one.

@@ -4,7 +4,7 @@ use super::{
     descriptors::{self, expose, not_modelled},
     files, io,
     locks::Word,
-    maps, programs, readiness, repeatable, signals, sockets, threads,
+    maps, paths, programs, readiness, repeatable, signals, sockets, threads,
 };
 use crate::{
     machine::errno::fail,
@@ -38,6 +38,18 @@ fn namesake(number: c_long) -> Option<(*const (), Width)> {
         libc::SYS_epoll_create1 => int(readiness::epoll_create1 as _),
         libc::SYS_epoll_ctl => int(readiness::epoll_ctl as _),
         libc::SYS_epoll_pwait => int(readiness::epoll_pwait as _),
+        libc::SYS_epoll_pwait2 => int(readiness::epoll_pwait2 as _),
+        libc::SYS_eventfd2 => int(descriptors::eventfd as _),
+        libc::SYS_memfd_create => int(programs::memfd_create as _),
+        libc::SYS_pipe2 => int(programs::pipe2 as _),
+        libc::SYS_statx => int(files::statx as _),
+        libc::SYS_newfstatat => int(paths::fstatat as _),
+        libc::SYS_faccessat2 => int(paths::faccessat as _),
+        libc::SYS_readlinkat => long(paths::readlinkat as _),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_readlink => long(files::readlink as _),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_access => int(paths::access as _),
         libc::SYS_timerfd_create => int(descriptors::timerfd_create as _),
         libc::SYS_timerfd_settime => int(descriptors::timerfd_settime as _),
         libc::SYS_clock_gettime => int(repeatable::clock_gettime as _),
@@ -82,9 +94,8 @@ fn namesake(number: c_long) -> Option<(*const (), Width)> {
 }
 
 /// The system calls that can change files, and that the simulated disk does not know.
-const NOT_MODELLED: [(c_long, &str); 4] = [
+const NOT_MODELLED: [(c_long, &str); 3] = [
     (libc::SYS_io_submit, "`io_submit`"),
-    (libc::SYS_openat2, "`openat2`"),
     (libc::SYS_pwritev, "`pwritev` by its number"),
     (libc::SYS_pwritev2, "`pwritev2` by its number"),
 ];
@@ -99,15 +110,19 @@ pub(super) unsafe fn guarded_system_call(number: c_long, mut arguments: Argument
     if matches!(checked, Some(None)) { -1 } else { syscall::real(number, a1, a2, a3, a4, a5, a6) }
 }
 
+/// # Safety
+/// `address` is 0, or that of the options of `openat2`.
+unsafe fn open_options(address: usize) -> libc::open_how {
+    std::ptr::with_exposed_provenance::<libc::open_how>(address).as_ref().copied().unwrap_or(std::mem::zeroed())
+}
+
 /// `openat2`. Its options can forbid the absolute path of a redirected call, so such a call fails as on an older kernel.
 ///
 /// # Safety
 /// The `arguments` are valid for that call.
 unsafe fn open_with_options(arguments: Arguments) -> c_long {
     let [directory, path, options, size, ..] = arguments;
-    // The flags are the first field of the options.
-    let flags = std::ptr::with_exposed_provenance::<usize>(options).as_ref().copied().unwrap_or(0);
-    let mut checked = [directory, path, flags, 0, 0, 0];
+    let mut checked = [directory, path, open_options(options).flags as usize, 0, 0, 0];
     match guard::check(Signature::Openat, &mut checked) {
         None => -1,
         // Callers try the call once, and then expect it to work for all paths.
@@ -142,9 +157,14 @@ wrap! {
                 syscall::real(number, a1, a2, a3, a4, a5, a6)
             }
             // Callers of these have a way for older kernels.
-            libc::SYS_io_uring_setup | libc::SYS_epoll_pwait2 | libc::SYS_clone3 => fail(libc::ENOSYS),
-            libc::SYS_openat2 => open_with_options([a1, a2, a3, a4, a5, a6]),
+            libc::SYS_io_uring_setup | libc::SYS_clone3 => fail(libc::ENOSYS),
+            libc::SYS_openat2 => {
+                let (options, name) = (open_options(a3), (a1 as i32, std::ptr::with_exposed_provenance(a2)));
+                if options.resolve & libc::RESOLVE_IN_ROOT != 0 { not_modelled(sim, "`openat2` with `RESOLVE_IN_ROOT`"); }
+                files::Name { sim, name }.open_by(options.flags as i32, |_| open_with_options([a1, a2, a3, a4, a5, a6]) as i32).into()
+            }
             _ => {
+                programs::check_system_call(sim, number, [a1, a2]);
                 if number == libc::SYS_close_range || [a1, a2].iter().any(|fd| sim.devices.kernel.descriptors.get(*fd as i32).is_some()) {
                     expose(sim);
                 }

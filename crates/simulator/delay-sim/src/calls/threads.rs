@@ -2,11 +2,17 @@
 
 use crate::{
     history::BODY,
-    machine::{frames, gates, real_time::nanoseconds},
+    machine::{
+        errno::fail,
+        frames, gates,
+        real_time::{SECOND, nanoseconds, to_timespec},
+    },
     scheduler::{
         Wait,
         library_threads::Tie,
         node_clock::{NodeClock, deadline_after},
+        programs,
+        signals::Interruption,
     },
     turns::{
         Sim,
@@ -34,11 +40,35 @@ unsafe extern "C" {
 const FRAME_REGISTER: i32 = if cfg!(target_arch = "x86_64") { 6 } else { 29 };
 
 impl Sim {
-    fn sleep(&mut self, deadline: u64) -> i32 {
+    /// Sleeps until `deadline`. If a signal handler ends the sleep sooner, the error has the nanoseconds that were left.
+    fn sleep(&mut self, deadline: u64) -> Result<(), u64> {
         self.mark_wait();
-        self.block(Wait::Time, Some(deadline));
-        0
+        self.scheduler.begins_sleep();
+        if self.block_until_signal(Wait::Time, Some(deadline), Interruption::Always).is_err() {
+            return Err(NodeClock::of(self.scheduler).measured(deadline.saturating_sub(self.scheduler.clock.now())));
+        }
+        if self.scheduler.may_be_slow() && frames::is_in_program() {
+            self.scheduler.may_oversleep();
+        }
+        Ok(())
     }
+
+    /// The same with the result of `clock_nanosleep`.
+    ///
+    /// # Safety
+    /// `left` is null, or can be written.
+    unsafe fn sleep_precisely(&mut self, deadline: u64, left: *mut timespec) -> i32 {
+        let Err(time) = self.sleep(deadline) else { return 0 };
+        left.as_mut().into_iter().for_each(|left| *left = to_timespec(time));
+        libc::EINTR
+    }
+}
+
+/// Whether the test can pass although the running thread panics. The panic of a main thread shows in the exit status of its process,
+/// which counts unless the process is a node.
+fn may_go_unnoticed(sim: &mut Sim) -> bool {
+    let is_main = sim.scheduler.current <= BODY || programs::is_main_thread(sim.scheduler.me());
+    !is_main || nodes::is_on_node(sim)
 }
 
 /// Not a wrapper, because older versions of glibc lack this function.
@@ -91,7 +121,7 @@ wrap! {
             sim.block(Wait::End(thread), None);
         }
         sim.devices.guards.joins(sim.scheduler);
-        sim.devices.tasks.thread_is_joined(thread);
+        sim.devices.tasks.thread_is_joined(sim.scheduler, thread, frames::site);
         sim.memory.acquire(thread_key(sim.threads.gates[&thread]));
         sim.scheduler.order(thread, sim.scheduler.current);
         if let Some(result) = result.as_mut() { *result = sim.scheduler.processes[thread].result as *mut c_void; }
@@ -101,7 +131,7 @@ wrap! {
 
     // A panic is about to continue at this `landing_pad`. If the pad is in the code with which std starts a thread, nobody has caught the panic.
     fn _Unwind_SetIP(sim, context: *mut c_void, landing_pad: usize) -> () {
-        if nodes::is_on_node(sim) && frames::is_at_root(landing_pad + 1, _Unwind_GetGR(context, FRAME_REGISTER)) {
+        if may_go_unnoticed(sim) && frames::is_at_root(landing_pad + 1, _Unwind_GetGR(context, FRAME_REGISTER)) {
             sim.devices.tasks.thread_panics(sim.scheduler);
         }
         _Unwind_SetIP::real(context, landing_pad);
@@ -134,7 +164,7 @@ wrap! {
 
     fn nanosleep(sim, time: *const timespec, left: *mut timespec) -> i32 {
         let deadline = deadline_after(sim.scheduler, nanoseconds(&*time));
-        sim.sleep(deadline)
+        if sim.sleep_precisely(deadline, left) == 0 { 0 } else { fail(libc::EINTR) }
     }
 
     fn clock_nanosleep(sim, clock: i32, flags: i32, time: *const timespec, left: *mut timespec) -> i32 {
@@ -144,17 +174,17 @@ wrap! {
         } else {
             deadline_after(sim.scheduler, nanoseconds(&*time))
         };
-        sim.sleep(deadline)
+        sim.sleep_precisely(deadline, if is_absolute { ptr::null_mut() } else { left })
     }
 
     fn usleep(sim, microseconds: u32) -> i32 {
         let deadline = deadline_after(sim.scheduler, u64::from(microseconds) * 1000);
-        sim.sleep(deadline)
+        sim.sleep(deadline).map_or_else(|_| fail(libc::EINTR), |()| 0)
     }
 
     fn sleep(sim, seconds: u32) -> u32 {
-        let deadline = deadline_after(sim.scheduler, u64::from(seconds) * 1_000_000_000);
-        sim.sleep(deadline) as u32
+        let deadline = deadline_after(sim.scheduler, u64::from(seconds) * SECOND);
+        sim.sleep(deadline).err().map_or(0, |left| (left / SECOND) as u32)
     }
 
     // std asks this before `main`. For the main thread glibc reads `/proc/self/maps`, which takes a tenth of a short execution.

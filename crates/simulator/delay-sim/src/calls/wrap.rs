@@ -1,6 +1,6 @@
 //! The macro that replaces a function of libc, and the addresses of libc's own functions.
 
-use crate::{real::guard, turns::Sim};
+use crate::{catalogue::functions, loader::Loader, real::guard, turns::Sim};
 use std::{
     ptr,
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
@@ -170,6 +170,9 @@ impl Function {
 }
 
 /// Looks up all wrapped functions, which each execution would otherwise do again.
+///
+/// # Panics
+/// If the workspace has executables, and the catalogue does not say whether those may use some wrapper.
 pub(crate) fn find_all() {
     // SAFETY: the linker puts nothing but `Function`s between these two symbols.
     unsafe {
@@ -180,7 +183,10 @@ pub(crate) fn find_all() {
         let section = (&raw const __start_delay_sim_functions).expose_provenance()
             ..(&raw const __stop_delay_sim_functions).addr();
         for address in section.step_by(size_of::<Function>()) {
-            (*ptr::with_exposed_provenance::<Function>(address)).address();
+            let function = &*ptr::with_exposed_provenance::<Function>(address);
+            let name = function.name.trim_end_matches('\0');
+            assert!(Loader::get().is_none() || functions::is_listed(name), "the catalogue lacks the wrapper `{name}`");
+            function.address();
         }
     }
 }

@@ -289,7 +289,11 @@ impl Guards {
         if let Some(nanoseconds) = unanswered.map(|it| it.nanoseconds).max() {
             scheduler.facts.set_once(Fact::GivesUp, &nanoseconds);
         }
-        let suspects = self.suspects(scheduler, went_on, inspects && frames_since_timeout < place.depth);
+        let is_after_same_call = frames_since_timeout >= place.depth;
+        if is_after_same_call {
+            scheduler.facts.learn(Fact::FailsAfterSameCall);
+        }
+        let suspects = self.suspects(scheduler, went_on, inspects && !is_after_same_call);
         scheduler.facts.set_once(Fact::Suspects, &suspects);
     }
 

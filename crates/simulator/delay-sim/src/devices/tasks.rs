@@ -4,7 +4,7 @@ use super::workers::Workers;
 use crate::{
     history::BODY,
     scheduler::{Poll, Process, Scheduler, Wait},
-    wire::{End, Fact, Site, Switch},
+    wire::{End, Fact, JoinedPanic, Site, Switch},
 };
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -156,8 +156,19 @@ impl Tasks {
         }
     }
 
-    pub(crate) fn thread_is_joined(&mut self, thread: usize) {
-        self.task_is_joined(thread_id(thread));
+    /// The running process joins a `thread` at this `site`.
+    pub(crate) fn thread_is_joined(&mut self, scheduler: &mut Scheduler, thread: usize, site: impl FnOnce() -> Site) {
+        if let Some((panic, _)) = self.unjoined_panics.remove(&thread_id(thread))
+            && let site = site()
+            && site.is_direct()
+        {
+            scheduler.facts.push_new(Fact::JoinedPanics, &JoinedPanic { panic, join: site.own });
+        }
+    }
+
+    /// Whether a panic that nobody has awaited would count once the body has waited.
+    pub(crate) fn has_recent_panic(&self) -> bool {
+        self.unjoined_panics.values().any(|(_, counts)| !*counts)
     }
 
     pub(crate) fn task_is_joined(&mut self, id: u64) {

@@ -7,12 +7,12 @@
 //! `block_in_place` wakes the tasks that have yielded, is read from the source of the user's tokio. Traces without the
 //! setting `workers` replay without these rules.
 //!
-//! A runtime that leaves its size to the machine stands for any machine, until the program looks at its workers. From then on
-//! it has as many as tokio says.
+//! A runtime that leaves its size to the machine stands for any machine, until the program looks at its workers or counts the
+//! processors. From then on it has as many workers as tokio says.
 
 use crate::{
     scheduler::{Scheduler, Wait, queue::Turn},
-    wire::{Site, Switch},
+    wire::{Fact, Site, Switch},
 };
 use std::collections::{BTreeMap, VecDeque};
 
@@ -65,6 +65,21 @@ impl Workers {
         let asked = Some(self.asked).filter(|asked| *asked > 0 && scheduler.has(Switch::Workers));
         let (size, threads) = (asked.unwrap_or(WORKERS_MAX), self.threads);
         self.pools.insert(runtime, Pool { size, threads, ..Pool::default() });
+        if scheduler.facts.has(Fact::CountsProcessors) {
+            self.counts_processors(scheduler);
+        }
+    }
+
+    /// The workspace's code learns the number of processors, and so that of the workers of each runtime that leaves its size to the machine.
+    pub(crate) fn counts_processors(&mut self, scheduler: &Scheduler) {
+        for pool in self.pools.values_mut().filter(|pool| pool.size == WORKERS_MAX && scheduler.has(Switch::Workers)) {
+            pool.size = pool.threads.max(scheduler.schedule.settings.processors() as usize);
+        }
+    }
+
+    /// Whether a `runtime` with so many `idle` threads may start another, and still have no more threads than workers.
+    pub(crate) fn has_room_for_thread(&self, runtime: usize, idle: usize) -> bool {
+        self.pools.get(&runtime).is_none_or(|pool| pool.polling.len() + idle < pool.size)
     }
 
     /// The pool of a runtime, if it is to show the program the workers that tokio has.

@@ -54,6 +54,9 @@ impl Sim {
             }
             hook::Timer::HasLeft(left) => return self.poll_timer(left),
             hook::Timer::Fires => {
+                if self.scheduler.may_be_slow() && self.scheduler.me().timer.is_some_and(|timer| timer.is_own_sleep) {
+                    self.scheduler.may_oversleep();
+                }
                 self.devices.guards.timer_fires(self.scheduler, &mut self.devices.sleeps);
                 self.narrate_call(Kind::Fires, 0);
             }
@@ -99,6 +102,9 @@ impl Sim {
             Timer { stack, scope: stack, is_timeout: false, is_own_sleep: site.is_direct() }
         };
         let (sleep, deadline) = (self.scheduler.me().sleep, self.scheduler.clock.after(left));
+        if site.caller != 0 {
+            self.scheduler.notes_timer(deadline);
+        }
         if site.is_direct() {
             self.scheduler.sets_own_timer(deadline);
         }

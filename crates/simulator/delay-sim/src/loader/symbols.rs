@@ -4,12 +4,15 @@ use crate::wire::executable::Executable;
 use libc::c_void;
 use std::ffi::{CStr, CString};
 
-/// The address for each import of an `executable`. `replacement` has the functions that differ for a program. The error is the end
-/// of a sentence about the executable.
+/// The address for each import of an `executable`. `bind` gets the name of a symbol and its usual address, or 0, and returns the
+/// address for a program. The error is the end of a sentence about the executable.
 ///
 /// A failed lookup calls `malloc`. So each execution has to call this, even if its copies are mapped already, or the program's
 /// addresses would depend on earlier executions.
-pub(crate) fn resolve(executable: &Executable, replacement: fn(&str) -> Option<usize>) -> Result<Vec<usize>, String> {
+pub(crate) fn resolve(
+    executable: &Executable,
+    mut bind: impl FnMut(&str, usize) -> usize,
+) -> Result<Vec<usize>, String> {
     let text = |name: &str| CString::new(name).unwrap_or_default();
     // SAFETY: all arguments are C strings. The executable needs these libraries, so their constructors are meant to run.
     unsafe {
@@ -27,7 +30,7 @@ pub(crate) fn resolve(executable: &Executable, replacement: fn(&str) -> Option<u
             libc::dlvsym(libc::RTLD_DEFAULT, name.as_ptr(), text(version).as_ptr()).expose_provenance()
         };
         let addresses = executable.imports.iter().map(|import| {
-            match replacement(&import.name).unwrap_or_else(|| look_up(&text(&import.name), &import.version)) {
+            match bind(&import.name, look_up(&text(&import.name), &import.version)) {
                 0 if !import.is_weak => Err(format!("needs the symbol `{}`, which no library has", import.name)),
                 address => Ok(address.wrapping_add_signed(import.addend)),
             }

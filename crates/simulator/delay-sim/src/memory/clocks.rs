@@ -65,10 +65,12 @@ pub(super) struct Threads {
     before_fences: Clock,
     /// How many `SeqCst` operations and fences there have been. Their total order is the order of execution.
     seq_cst_count: u32,
+    /// `membarrier` has been called. A thread that has not run yet then begins with a fence, as the kernel's switch to it is one.
+    has_fenced_everywhere: bool,
 }
 
 impl Threads {
-    /// Makes the thread with this `key` the running one. A new thread is ordered after nothing.
+    /// Makes the thread with this `key` the running one. A new thread is ordered after nothing but a `membarrier`.
     pub(super) fn switch_to(&mut self, key: usize) {
         self.running = *self.indices.entry(key).or_insert(self.all.len());
         if self.running == self.all.len() {
@@ -76,6 +78,9 @@ impl Threads {
             thread.clock.epochs.resize(self.running + 1, 0);
             self.all.push(thread);
             self.begin_epoch();
+            if self.has_fenced_everywhere {
+                self.fence(SeqCst);
+            }
         }
     }
 
@@ -139,6 +144,7 @@ impl Threads {
     /// Every thread executes a `SeqCst` fence between two fences of the running thread, as `membarrier` promises.
     pub(super) fn fence_everywhere(&mut self) {
         let running = self.running;
+        self.has_fenced_everywhere = true;
         for thread in [running].into_iter().chain(0..self.all.len()).chain([running]) {
             self.running = thread;
             self.fence(SeqCst);

@@ -8,7 +8,7 @@ use crate::{
     access::Access,
     machine::real_time::{self, SECOND, nanoseconds},
     scheduler::{Scheduler, node_clock::NodeClock},
-    wire::{Fact, Facts, Pace, Schedule, Switch},
+    wire::{Fact, Facts, MILLISECOND, Pace, Schedule, Switch, mix},
 };
 use libc::timespec;
 
@@ -38,7 +38,9 @@ impl Epochs {
         let date = if has_real_date {
             real_time::read(libc::CLOCK_REALTIME).unwrap_or(DATE * SECOND)
         } else {
-            settings.date.map_or(DATE + seed % 86_400, |date| date + seed % 3_600).saturating_mul(SECOND)
+            let seconds = settings.date.map_or(DATE + seed % 86_400, |date| date + seed % 3_600);
+            // Programs also take random numbers from the last digits of the date.
+            seconds.saturating_mul(SECOND).saturating_add(mix(0, *seed) % MILLISECOND)
         };
         let uptime = (UPTIME + if are_fresh { date % (DATE / 4) } else { seed % 86_400 }) * SECOND;
         Self { date, uptime, has_real_date, are_fresh, file_times: FileTimes::new() }

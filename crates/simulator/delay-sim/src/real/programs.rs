@@ -51,6 +51,8 @@ pub(crate) struct Resources {
     pub(crate) maps: Vec<Range<usize>>,
     pub(crate) keys: Vec<libc::pthread_key_t>,
     pub(crate) signal_actions: BTreeMap<i32, libc::sigaction>,
+    /// The signals that no thread could take yet, as a mask.
+    pub(crate) pending_signals: u64,
     /// The functions of `atexit`, each with its argument.
     pub(crate) exit_handlers: Vec<(usize, usize)>,
     /// The simulated eventfds that stand for the program's pidfds.
@@ -80,6 +82,8 @@ pub(crate) struct Programs {
     pub(crate) running: usize,
     /// By the index of an executable: the addresses of its imports.
     pub(crate) imports: BTreeMap<usize, Vec<usize>>,
+    /// The names of the imported functions that need a real process (`calls/bindings.rs`).
+    pub(crate) refused_functions: Vec<String>,
     /// By the address of a `posix_spawn_file_actions_t`.
     pub(crate) file_actions: BTreeMap<usize, Vec<FileAction>>,
     /// The pipes whose end of file somebody has read.

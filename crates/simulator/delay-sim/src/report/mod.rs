@@ -53,6 +53,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl 
 fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     devices.tasks.judge_panics(scheduler);
     devices.hosts.judge_exits(scheduler);
+    scheduler.races_with_background_timers();
     let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, end, .. } = scheduler;
     io_errors.judge_at_end(*end, facts);
     log.hand_over();

@@ -18,6 +18,7 @@ pub(crate) mod programs;
 pub(crate) mod queue;
 mod recording;
 mod rivals;
+pub(crate) mod signals;
 mod steps;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -47,6 +48,8 @@ use library_threads::Tie;
 pub(crate) use light::ShortTurn;
 use node_clock::NodeClock;
 use queue::{Queue, Turn};
+use signals::Signals;
+use std::collections::BTreeSet;
 use steps::Spin;
 use workloads::Workloads;
 
@@ -125,6 +128,7 @@ pub(crate) struct Process {
     pub(crate) host: usize,
     /// The number of its program (`programs.rs`).
     pub(crate) program: usize,
+    pub(crate) signals: Signals,
     pub(crate) tie: Tie,
     pub(crate) has_ended: bool,
     /// What a thread has returned.
@@ -179,6 +183,10 @@ pub(crate) struct Delays {
     /// The processes that are delayed until the clock has moved.
     pub(crate) stalled: Vec<usize>,
     pub(crate) late: Option<Late>,
+    /// The deadlines of the timers of all tasks but the test's function, if a task may still be late.
+    background_timers: BTreeSet<u64>,
+    /// The step after which the clock has last jumped.
+    last_jump: u32,
     /// The calls at which every process is delayed, once.
     barriers: Vec<Site>,
     /// The processes that are delayed until another has used a word, with that word and what they will do to it.
@@ -211,7 +219,7 @@ pub(crate) struct Scheduler {
     pub(crate) queue: Queue,
     blocked: Vec<Blocked>,
     pub(crate) paused_hosts: Vec<usize>,
-    /// The processes of those hosts that would be ready.
+    /// The processes that would be ready, if their hosts were not paused or no signal handler held them.
     pub(crate) suspended: Vec<usize>,
     /// When the next fault of an incident begins or ends.
     pub(crate) alarm: Option<u64>,
@@ -288,7 +296,18 @@ impl Scheduler {
         let hash = mix_bytes(self.schedule.seed, &name);
         let Process { host, program, tie, .. } = *self.me();
         let tie = if tie == Tie::Orphan { tie } else { Tie::Host };
-        self.processes.push(Process { name, hash, deviations, site, host, program, tie, ..Process::default() });
+        let signals = Signals { mask: self.me().signals.mask, ..Signals::default() };
+        self.processes.push(Process {
+            name,
+            hash,
+            deviations,
+            site,
+            host,
+            program,
+            signals,
+            tie,
+            ..Process::default()
+        });
         self.processes.len() - 1
     }
 
@@ -424,7 +443,7 @@ impl Scheduler {
         self.history.log.last_step = None;
         self.expire();
         let mut next = pick(self)?;
-        while self.paused_hosts.contains(&self.processes[next].host) {
+        while self.paused_hosts.contains(&self.processes[next].host) || self.processes[next].signals.is_held {
             self.suspended.push(next);
             next = pick(self)?;
         }
@@ -454,6 +473,7 @@ impl Scheduler {
             None if self.delays.stalled.is_empty() => return false,
             None => self.release_stalled(),
         }
+        self.delays.last_jump = self.steps;
         if self.finds_overlaps() {
             self.history.overlaps.note_jump(self.steps, self.clock.now(), may_be_outlasted);
         }

@@ -55,6 +55,11 @@ pub(crate) fn stop(scheduler: &mut Scheduler, wanted: impl Fn(&Process) -> bool)
     blocked.retain(|blocked| !processes[blocked.process].has_crashed);
 }
 
+/// Whether a `process` is the first thread of a program other than the test.
+pub(crate) fn is_main_thread(process: &Process) -> bool {
+    process.program != TEST && process.name.ends_with("/main")
+}
+
 /// Whether a process of `program` could run now.
 pub(crate) fn is_ready(scheduler: &Scheduler, program: usize) -> bool {
     scheduler.queue.processes().any(|process| scheduler.processes[process].program == program)
@@ -63,8 +68,7 @@ pub(crate) fn is_ready(scheduler: &Scheduler, program: usize) -> bool {
 /// Whether the test and its programs have had one thread each, all programs have ended, and nobody has waited for time. Such
 /// processes share only what the kernel holds, so their order matters only where the simulator has seen a race.
 pub(crate) fn are_single_threaded(scheduler: &Scheduler) -> bool {
-    let is_lone_thread =
-        |process: &Process| process.program != TEST && process.has_ended && process.name.ends_with("/main");
+    let is_lone_thread = |process: &Process| is_main_thread(process) && process.has_ended;
     let mut others = scheduler.processes.iter().skip(BODY + 1);
     scheduler.facts.has(Fact::HasPrograms) && !scheduler.facts.has(Fact::UsesTime) && others.all(is_lone_thread)
 }

@@ -1,7 +1,8 @@
 //! The steps before calls on files.
 
-use super::{Sim, conflicts::touch_file, incident::Faults, nodes};
+use super::{Sim, conflicts::touch_file, incident::Faults, nodes, programs::needs_real_process};
 use crate::{
+    catalogue::{Class, proc_paths},
     devices::{disk::Inode, fault_points::Before, incident::Call},
     history::races::Use,
     machine::{errno::fail, frames},
@@ -9,12 +10,26 @@ use crate::{
         descriptor::regular_file,
         files::{Change, Operation, descriptor_path, narrate_file, narrate_file_change, narrate_sync},
     },
+    scheduler::programs::TEST,
     wire::{FILES, Fault, Kind, Site},
 };
 use std::{
     ops::Range,
     path::{Path, PathBuf},
 };
+
+/// Returns only if the running program or the test may use `path` while programs are simulated.
+fn check_path(sim: &mut Sim, path: &Path) {
+    let (is_in_test, is_simulated) = (sim.programs.running == TEST, |id| sim.programs.with_id(id).is_some());
+    if proc_paths::class(path, is_in_test, is_simulated) == Class::NeedsRealProcess {
+        // The id would mean nothing to the user.
+        let names = path.iter().map(|name| name.to_string_lossy());
+        let shown: PathBuf = names
+            .map(|it| if it.parse().is_ok_and(is_simulated) { "PID".to_owned() } else { it.into_owned() })
+            .collect();
+        needs_real_process(sim, &format!("looks at `{}`", shown.display()));
+    }
+}
 
 impl Sim {
     /// The step before a call that reads or changes the file at `path`.
@@ -23,6 +38,9 @@ impl Sim {
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.scheduler.me().is_at_file_call = false;
         nodes::stop_if_orphan(self);
+        if self.programs.are_in_use() {
+            check_path(self, &path());
+        }
         narrate_file(self.scheduler, &path);
         touch_file(self, path, usage);
     }

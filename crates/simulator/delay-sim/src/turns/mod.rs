@@ -19,6 +19,7 @@ pub(crate) mod incident;
 pub(crate) mod memory;
 pub(crate) mod nodes;
 pub(crate) mod programs;
+pub(crate) mod signals;
 mod steps;
 pub(crate) mod threads;
 mod waits;

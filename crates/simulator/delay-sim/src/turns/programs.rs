@@ -3,7 +3,7 @@
 use super::{
     Sim,
     conflicts::{self, Subject},
-    nodes, threads,
+    nodes, signals,
 };
 use crate::{
     history::races::Use,
@@ -15,11 +15,7 @@ use crate::{
     },
     wire::End,
 };
-use libc::c_void;
 use std::{mem, ptr};
-
-/// The signals that a process ignores unless it has a handler.
-const IGNORED_SIGNALS: [i32; 4] = [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
 
 /// Ends the execution, because the running program does `what` only a real process can do. The test then gets real children.
 pub(crate) fn needs_real_process(sim: &mut Sim, what: &str) -> ! {
@@ -67,75 +63,7 @@ impl Target<'_> {
         }
         sim.scheduler.wake(usize::MAX, |wait| [Wait::Release, Wait::Program(parent)].contains(wait));
         sim.deliver();
-        Target { sim, program: parent }.signal(libc::SIGCHLD);
-    }
-
-    /// Acts on a `signal` to this program. If that ends the running program, the caller has to pass the turn on.
-    pub(crate) fn signal(&mut self, signal: i32) {
-        let program = &self.sim.programs.all[self.program];
-        let action = if self.program == TEST {
-            real_action(signal)
-        } else {
-            program.resources.signal_actions.get(&signal).copied()
-        };
-        match action.map_or(libc::SIG_DFL, |it| it.sa_sigaction) {
-            _ if program.status.is_some() => {}
-            libc::SIG_IGN => {}
-            libc::SIG_DFL if IGNORED_SIGNALS.contains(&signal) => {}
-            libc::SIG_DFL if self.program == TEST || (libc::SIGSTOP..=libc::SIGTTOU).contains(&signal) => {
-                needs_real_process(self.sim, &format!("sends signal {signal}, which is not simulated for that process"))
-            }
-            libc::SIG_DFL => self.end(signal),
-            handler => {
-                if action.is_some_and(|it| it.sa_flags & libc::SA_RESETHAND != 0) {
-                    self.sim.programs.all[self.program].resources.signal_actions.remove(&signal);
-                }
-                self.start_handler(handler, signal);
-            }
-        }
-    }
-
-    /// Runs a `handler` on a new thread of this program. A real signal may interrupt any thread, so no handler can rely on one.
-    fn start_handler(&mut self, handler: usize, signal: i32) {
-        extern "C" fn run(argument: *mut c_void) -> *mut c_void {
-            // SAFETY: the argument is the leaked pair below.
-            let &(handler, signal) = unsafe { &*argument.cast::<(usize, i32)>() };
-            // SAFETY: the program has installed that handler for that signal.
-            unsafe { call_handler(handler, signal) };
-            ptr::null_mut()
-        }
-
-        let (sim, program) = (&mut *self.sim, self.program);
-        let it = &sim.programs.all[program];
-        let stem = if program == TEST { "signal handler".to_owned() } else { format!("{}/signal handler", it.name) };
-        let (name, argument) = (programs::numbered(sim.scheduler, &stem), Box::into_raw(Box::new((handler, signal))));
-        threads::start_in(sim, program, name, run, argument.cast());
-    }
-}
-
-/// Calls the `handler` of a `signal`.
-///
-/// # Safety
-/// The running program has installed that handler for that signal.
-pub(crate) unsafe fn call_handler(handler: usize, signal: i32) {
-    // SAFETY: zeros are a valid value of both types. A handler without `SA_SIGINFO` ignores the further arguments.
-    unsafe {
-        let (mut info, mut context): (libc::siginfo_t, libc::ucontext_t) = (mem::zeroed(), mem::zeroed());
-        info.si_signo = signal;
-        mem::transmute::<usize, extern "C" fn(i32, &mut libc::siginfo_t, &mut libc::ucontext_t)>(handler)(
-            signal,
-            &mut info,
-            &mut context,
-        );
-    }
-}
-
-/// What the real process does at a `signal`.
-pub(crate) fn real_action(signal: i32) -> Option<libc::sigaction> {
-    // SAFETY: zeros are a valid action, and the call writes only that local.
-    unsafe {
-        let mut action = mem::zeroed();
-        (libc::sigaction(signal, ptr::null(), &raw mut action) == 0).then_some(action)
+        signals::send(sim, parent, libc::SIGCHLD);
     }
 }
 

@@ -9,7 +9,7 @@ use crate::{
         gates::{self, Gate},
     },
     scheduler::{Wait, programs},
-    wire::{Kind, Site},
+    wire::{Kind, Site, Switch},
 };
 use libc::{c_void, pthread_t};
 use std::{ptr, sync::LazyLock};
@@ -57,9 +57,12 @@ pub(crate) fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void
     // SAFETY: the value is only a number.
     unsafe { libc::pthread_setspecific(*LAST_ROUND, ptr::without_provenance(4)) };
     let result = routine(argument);
-    if let Some(sim) = Sim::enter() {
+    if let Some(mut sim) = Sim::enter() {
         if sim.scheduler.current == BODY {
             sim.devices.guards.may_fail(sim.scheduler, &sim.devices.yields, FailurePlace::END_OF_TEST);
+            if sim.scheduler.has(Switch::Lingers) {
+                sim.pause(Wait::Idle, None);
+            }
         }
         sim.scheduler.me().result = result as usize;
     }
@@ -80,8 +83,8 @@ pub(crate) fn update_thread(sim: &mut Sim, id: pthread_t, change: impl FnOnce(&m
     true
 }
 
-/// Starts a detached thread with this `name` in a `program`, which need not be the running one.
-pub(crate) fn start_in(sim: &mut Sim, program: usize, name: String, routine: Routine, argument: *mut c_void) {
+/// Starts a detached thread with this `name` in a `program`, which need not be the running one. Returns its process.
+pub(crate) fn start_in(sim: &mut Sim, program: usize, name: String, routine: Routine, argument: *mut c_void) -> usize {
     let body = Box::new(move |gate| begin(gate, routine, argument));
     // SAFETY: the attributes are initialised.
     let started = gates::with_stack_size(MAIN_STACK_BYTES, |attributes| unsafe { gates::spawn(attributes, body) });
@@ -91,4 +94,5 @@ pub(crate) fn start_in(sim: &mut Sim, program: usize, name: String, routine: Rou
     sim.programs.all[program].resources.gates.push(gate);
     sim.threads.gates.insert(process, gate);
     sim.threads.pthreads.insert(handle, Pthread { process, is_detached: true, has_finished: false });
+    process
 }

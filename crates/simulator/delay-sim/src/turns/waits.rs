@@ -4,7 +4,7 @@ use super::Sim;
 use crate::{
     history::races::Use,
     machine::frames,
-    scheduler::{Wait, lateness::Timer},
+    scheduler::{Wait, lateness::Timer, signals::Interruption},
     wire::{Fact, Kind, SOCKETS},
 };
 
@@ -74,6 +74,7 @@ impl Sim {
     fn begin_timed_wait(&mut self, wait: &Wait, deadline: u64) -> Option<Timer> {
         let stack = frames::stack_hash()?;
         self.scheduler.facts.learn(Fact::UsesTime);
+        self.scheduler.notes_timer(deadline);
         if let Some(measurement) = self.devices.measurement() {
             measurement.add_wait(stack, deadline.saturating_sub(self.scheduler.clock.now()));
         }
@@ -133,10 +134,26 @@ impl Sim {
             self.end_timed_wait(timer);
         }
         self.resume();
-        if is_chosen {
+        // The waits of destructors belong to the end of the test.
+        if is_chosen || self.devices.tasks.has_recent_panic() && frames::is_in_program() && !frames::is_in_drop() {
             self.devices.tasks.has_waited(self.scheduler);
         }
         !self.scheduler.me().has_timed_out
+    }
+
+    /// As [`Self::block`], for a wait that a signal handler can end with `EINTR`. The `interruption` says which handlers do so.
+    pub(crate) fn block_until_signal(
+        &mut self,
+        wait: Wait,
+        deadline: Option<u64>,
+        interruption: Interruption,
+    ) -> Result<bool, i32> {
+        self.scheduler.me().signals.interruption = interruption;
+        let is_in_time = self.block(wait, deadline);
+        match std::mem::take(&mut self.scheduler.me().signals.interruption) {
+            Interruption::HasHappened => Err(libc::EINTR),
+            _ => Ok(is_in_time),
+        }
     }
 
     /// Lets the other ready processes run, as `sched_yield` does.

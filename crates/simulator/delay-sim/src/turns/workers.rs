@@ -74,7 +74,7 @@ impl Threads {
             // `--check-memory` changes workers too, because two polls on the same worker are ordered and could show no data race.
             let settings = &scheduler.schedule.settings;
             let changes_worker = settings.explorer == Explorer::Prr || settings.checks_memory();
-            let is_last = idle.len() == 1 && workers.borrows_threads(runtime);
+            let is_last = idle.len() == 1 && !workers.has_room_for_thread(runtime, 1);
             let from_end = if changes_worker && !is_last { 2 } else { 1 };
             idle.len()
                 .checked_sub(from_end)

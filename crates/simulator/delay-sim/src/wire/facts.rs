@@ -39,8 +39,9 @@ facts! {
     Selects = "selects",
     /// The program has asked for random numbers, other than the keys of std's hash maps, and has got them from the seed.
     Draws = "draws",
-    /// The test's own code has led to the keys of std's hash maps being drawn.
-    DrawsHashKeys = "draws-hash-keys",
+    /// The program has drawn the keys of std's hash maps, or has read a clock, from which generators such as `fastrand` take their
+    /// seeds. Calls of the runtime alone do not count.
+    UsesSeed = "uses-seed",
     /// The test has a named server and has asked for random bytes, which then differ in every execution.
     DrawsFresh = "draws-fresh",
     /// The program has asked for random bytes, other than the keys of std's hash maps.
@@ -55,6 +56,8 @@ facts! {
     ReadsMetrics = "reads-metrics",
     /// The workspace's code has itself asked for the number of processors.
     CountsProcessors = "counts-processors",
+    /// The workspace's code or a dependency other than the runtime has asked for the number of processors, and has got this answer.
+    Processors: u32 = "processors",
     /// The test or one of its programs has called `current_exe`.
     ReadsOwnPath = "reads-own-path",
     /// Two tasks or threads were ready at once.
@@ -134,6 +137,8 @@ facts! {
     /// If the test fails, the failing task has made no new call since a timeout expired. The value is the time of the expiry in
     /// nanoseconds, less the lateness.
     GivesUp: u64 = "gives-up",
+    /// If the test fails, the failing function has made no call since the one in which a timeout expired.
+    FailsAfterSameCall = "fails-after-same-call",
     /// The expired timers that may only guard against a hang.
     Suspects: Vec<Suspect> = "suspects",
     /// The timer that the execution probes has expired only after the work beside that timer had begun.
@@ -196,6 +201,10 @@ facts! {
     IsFromKeptStart = "is-from-kept-start",
     /// A task has panicked, and nobody has awaited the task. The list has the caller of that panic, or of all such panics.
     UnjoinedPanic: Vec<u32> = "unjoined-panic",
+    /// The panics of threads that the workspace's code has joined. The driver finds out whether that code ignores the results.
+    JoinedPanics: Vec<JoinedPanic> = "joined-panics",
+    /// The driver has counted one of those as a panic that nobody has awaited.
+    IgnoresJoin = "ignores-join",
     /// The names of the environment variables that any code of the test or of its programs has found set. Reports hide their values.
     FindsVariables: Vec<String> = "finds-variables",
     /// The names of the variables that were read with the test's own code on the stack. A report lists them, since a replay may need them.
@@ -246,7 +255,18 @@ macro_rules! items {
 }
 
 items!(u32, u64, String, Addresses, Culprit, Incident, Obstacle, Scale);
-items!(AllowedFault, Branch, Database, Evaluation, FaultPoint, RacingSteps, SocketUse, Suspect, UnracedRequest);
+items!(
+    AllowedFault,
+    Branch,
+    Database,
+    Evaluation,
+    FaultPoint,
+    JoinedPanic,
+    RacingSteps,
+    SocketUse,
+    Suspect,
+    UnracedRequest
+);
 
 record! {
     /// A deviation that a complete search has to try.
@@ -293,6 +313,16 @@ record! {
         scope: u64,
         /// When the timer expired, less the lateness.
         nanoseconds: u64,
+    }
+}
+
+record! {
+    /// The panic of a thread that was joined.
+    #[derive(Copy)]
+    JoinedPanic ':' {
+        /// The callers of the panic and of `join`.
+        panic: u32,
+        join: u32,
     }
 }
 

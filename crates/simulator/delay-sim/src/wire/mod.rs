@@ -25,8 +25,8 @@ pub use control::{Control, Script};
 pub use end::{End, THREADS_MAX};
 pub use fact_set::{Fact, Facts, Item, Learned, Value};
 pub use facts::{
-    AllowedFault, Branch, Database, Evaluation, FactName, FaultPoint, RacingSteps, SocketType, SocketUse, Suspect,
-    UnracedRequest,
+    AllowedFault, Branch, Database, Evaluation, FactName, FaultPoint, JoinedPanic, RacingSteps, SocketType, SocketUse,
+    Suspect, UnracedRequest,
 };
 pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};

@@ -63,7 +63,7 @@ named! {
         NoTaskPanics = "no-task-panics",
         /// An execution goes on after such a panic, and reports all of them. The driver knows which ones are accepted.
         AllTaskPanics = "all-task-panics",
-        /// When the body has returned, its tasks run until they wait.
+        /// When the body has returned, its tasks and threads run until they wait.
         Lingers = "lingers",
         /// One task may be late by a span of time.
         SlowTasks = "slow-tasks",
@@ -99,6 +99,9 @@ named! {
         NoQuarantine = "no-quarantine",
         /// The test gets the real date, for a test that passes only if its date is that of a real child process.
         RealDate = "real-date",
+        /// The machine has fewer or more processors than usual. See [`Settings::processors`].
+        OneProcessor = "one-processor",
+        ManyProcessors = "many-processors",
     }
 }
 
@@ -131,6 +134,9 @@ impl Settings {
 
     /// Stands for every executable in [`Self::real_binaries`].
     pub const ALL_BINARIES: &str = "*";
+
+    /// With one processor, some crates would take paths without synchronisation.
+    pub const USUAL_PROCESSORS: u32 = 2;
 
     /// Whether the executable with this `name` has to run as a real process.
     pub fn keeps_real(&self, name: &str) -> bool {
@@ -172,6 +178,21 @@ impl Settings {
     /// Whether a schedule with these settings needs a build for `--check-memory`.
     pub fn checks_memory(&self) -> bool {
         self.has(Switch::DataRaces) || self.has(Switch::StaleReads)
+    }
+
+    /// The number of processors that the program sees.
+    pub fn processors(&self) -> u32 {
+        match (self.has(Switch::OneProcessor), self.has(Switch::ManyProcessors)) {
+            (true, _) => 1,
+            (_, true) => 16,
+            _ => Self::USUAL_PROCESSORS,
+        }
+    }
+
+    /// The same settings with the usual number of processors.
+    #[must_use]
+    pub fn with_usual_processors(&self) -> Self {
+        self.without(Switch::OneProcessor).without(Switch::ManyProcessors)
     }
 
     /// Whether a task may be late, in either way.

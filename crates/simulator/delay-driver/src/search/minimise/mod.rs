@@ -131,6 +131,7 @@ pub fn confirm(
         Some(_) => minimiser.reduce_incident(schedule)?,
         None => minimiser.reduce_delays(schedule)?,
     };
+    let schedule = minimiser.prefer_usual_processors(schedule)?;
     let schedule = minimiser.simplify_crashes(schedule)?;
     let schedule = minimiser.reduce_lateness(schedule)?;
     let mut schedule = minimiser.prefer_one_thread(schedule)?;
@@ -247,6 +248,12 @@ impl Minimiser<'_> {
             }
         }
         Ok(schedule)
+    }
+
+    /// A failure that does not need its unusual number of processors is no risk.
+    fn prefer_usual_processors(&mut self, schedule: Schedule) -> Result<Schedule, Halt> {
+        let usual = Schedule { settings: schedule.settings.with_usual_processors(), ..schedule.clone() };
+        Ok(if usual != schedule && self.still_fails(&usual)? { usual } else { schedule })
     }
 
     /// Tries a lateness that was found on several threads at the same operation on the one thread that the test is written for.
