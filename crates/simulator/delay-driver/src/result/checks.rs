@@ -56,6 +56,8 @@ const PARTIAL_BASELINE: &str = "a cluster spends most of its time on incidents, 
                                 -v has the numbers, and a larger --budget tries more";
 const SAMPLED: &str = "\"complete\" covers one seed, and delays that last until the other tasks wait; other schedules are sampled, \
                        so a pass is no proof";
+const FOLLOWS_CLOCK: &str = "the speed of this machine has decided which schedules ran, so the same seed can try others next time; \
+                             with --samples, every run tries the same";
 const NO_VERDICT: &str = "some schedules neither passed nor failed; -v says why";
 const NO_LATE_TASK: &str = "no task was made late, because only dependencies have timers (see --budget)";
 const STOPS_AT_ASSEMBLY: &str = "the checks of memory stopped at the atomic operation in assembly";
@@ -227,6 +229,8 @@ impl Account<'_> {
         let is_sampled =
             survey.as_written.is_some() && survey.seed_search().is_none() || survey.multi_thread_search().is_some();
         let is_punctual = !requested.has(Switch::RealTime) && !requested.has_lateness();
+        let follows_clock = survey.searches().any(|it| it.is_unfinished || it.sampler.has_followed_clock());
+        row.add(Detail, (follows_clock && self.driver.budget.samples.is_none()).then_some(FOLLOWS_CLOCK));
         row.add(Detail, is_sampled.then_some(SAMPLED));
         row.add(Detail, (is_sampled && is_punctual).then_some("timers fired only when all tasks waited (see --time)"));
         row.add(Detail, first.has(Fact::SkipsSetUp).then_some("no delays or faults before `explore_from_here`"));

@@ -38,6 +38,8 @@ pub(crate) fn work(execution: &Execution) -> u64 {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Allowance {
     pub(crate) is_quick: bool,
+    /// Real time has decided that the test is slow.
+    pub(crate) is_from_clock: bool,
     /// The work after the baseline.
     pub(crate) work: u64,
     /// The work of one schedule, if the test is slow enough for that to matter.
@@ -45,7 +47,7 @@ pub(crate) struct Allowance {
 }
 
 impl Allowance {
-    pub(crate) const FULL: Self = Self { is_quick: true, work: WORK_MAX, schedule_work: 0 };
+    pub(crate) const FULL: Self = Self { is_quick: true, is_from_clock: false, work: WORK_MAX, schedule_work: 0 };
 
     /// A search whose length the user has set gets the full allowance, and its order does not depend on the machine.
     pub(crate) fn new(first: &Execution, settings: &Settings, is_default: bool) -> Self {
@@ -56,11 +58,17 @@ impl Allowance {
         let cost = counted.max(first.time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR);
         let is_quick = cost <= QUICK_WORK;
         if !first.offers_choices() && first.candidates.is_empty() {
-            return Self { is_quick: true, work: SEED_WORK * counted / cost, schedule_work: counted };
+            return Self {
+                is_quick: true,
+                is_from_clock: cost > counted,
+                work: SEED_WORK * counted / cost,
+                schedule_work: counted,
+            };
         }
+        let is_from_clock = !is_quick && cost > counted;
         // The user has asked for these faults, and a bug may need a race beside one of them.
         if is_quick || !settings.faults.is_empty() || first.has_any_nodes() || first.has(Fact::MayCrash) {
-            return Self { is_quick, ..Self::FULL };
+            return Self { is_quick, is_from_clock, ..Self::FULL };
         }
         let own_places = first.candidates.iter().filter(|it| it.relevance > Relevance::Dependency).count() as u64;
         let per_place = (SCHEDULES_PER_PLACE_MAX * u64::from(first.totals.steps) / cost).max(1);
@@ -68,7 +76,7 @@ impl Allowance {
         // Even the slowest test gets one, for a sweep of the calls within dependencies.
         let for_dependencies = ((0..2).fold(WORK_MAX, |work, _| work * QUICK_WORK / cost) / cost).max(1);
         let work = ((for_dependencies + per_place * own_places) * counted).min(WORK_MAX.max(counted));
-        Self { is_quick, work, schedule_work: counted }
+        Self { is_quick, is_from_clock, work, schedule_work: counted }
     }
 
     /// Whether one of so many `parts` of the allowance has no room for most of another schedule, after this much `work`.

@@ -15,6 +15,11 @@ use crate::{
 use libc::{c_char, c_void, timespec};
 use std::ffi::CStr;
 
+/// The nanoseconds that a reading of a clock takes, where the program can notice that.
+const READING: u64 = 1_000;
+/// The same in a loop before the test has begun. Crates such as `fastant` calibrate the processor's counter there, in every execution.
+const CALIBRATION_READING: u64 = 200_000;
+
 /// The beginnings of the variables that the command sets for each run.
 const OUR_VARIABLES: [&str; 5] = ["CARGO", "INSTA_UPDATE", "INSTA_WORKSPACE_ROOT", "RUST_BACKTRACE", "TMPDIR"];
 
@@ -62,8 +67,12 @@ impl Sim {
         } else if site.is_direct() {
             self.scheduler.facts.learn(Fact::MeasuresTime);
         }
-        let is_slow = self.scheduler.is_incident || site.is_direct() || self.scheduler.is_rereading();
-        self.scheduler.clock.pass(if is_slow { 1000 } else { 0 });
+        let time = match self.scheduler.is_rereading() {
+            true if !self.scheduler.facts.has(Fact::HasBody) => CALIBRATION_READING,
+            is_rereading if is_rereading || self.scheduler.is_incident || site.is_direct() => READING,
+            _ => 0,
+        };
+        self.scheduler.clock.pass(time);
         if site.is_direct() && self.devices.race.has_slow_tempo() {
             let time = MILLISECOND + self.scheduler.schedule.seed % MILLISECOND;
             self.scheduler.clock.pass(time);

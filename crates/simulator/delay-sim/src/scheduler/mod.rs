@@ -76,6 +76,8 @@ pub(crate) struct Process {
     pub(crate) is_at_file_call: bool,
     /// The schedule has delayed it in the middle of its work, and it has not had a turn since.
     pub(crate) is_delayed: bool,
+    /// The task has taken the step before its next poll, and has had to wait there.
+    pub(crate) is_delayed_before_poll: bool,
     /// The calls that led there, if the execution is narrated.
     pub(crate) origin: Origin,
     pub(crate) yields: u32,

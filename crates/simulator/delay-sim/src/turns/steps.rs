@@ -68,6 +68,15 @@ impl Sim {
     /// Takes the step before an operation on `address`. Other processes may run before this returns. A step without a `site` is
     /// the runtime's own, and the search is not told of it.
     pub(crate) fn point(&mut self, kind: Kind, site: Option<Site>, address: usize) {
+        if self.has_to_wait_at(kind, site, address) {
+            self.switch();
+            self.scheduler.go_on();
+        }
+    }
+
+    /// Takes that step, and returns whether the running process has to pass the turn on before its operation.
+    #[inline]
+    pub(super) fn has_to_wait_at(&mut self, kind: Kind, site: Option<Site>, address: usize) -> bool {
         if self.scheduler.is_out_of_steps() {
             self.end(End::Cut, "");
         }
@@ -90,10 +99,7 @@ impl Sim {
         if let Some(site) = site {
             follow_site(self, kind, site, address);
         }
-        if self.scheduler.point(kind, site, address) {
-            self.switch();
-            self.scheduler.go_on();
-        }
+        self.scheduler.point(kind, site, address)
     }
 
     /// In a narrated execution, notes the present stack for the next events.

@@ -12,12 +12,12 @@ use crate::{
     machine::gates::{self, Gate},
     real::programs::Programs,
     scheduler::{Scheduler, Wait},
-    wire::Explorer,
+    wire::{Explorer, Kind},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::CString,
-    ptr,
+    mem, ptr,
 };
 
 /// Beside what its runtime gives it, a worker's stack has room for the frames of the simulator and of the hooks.
@@ -102,17 +102,30 @@ impl Threads {
 impl Sim {
     /// Runs the poll of the task whose turn it is, and returns when this worker is needed again.
     fn poll_task(&mut self) {
-        self.resume();
+        let site = self.scheduler.me().site;
+        if mem::take(&mut self.scheduler.me().is_delayed_before_poll) {
+            self.scheduler.go_on();
+        } else if self.has_to_wait_at(Kind::Resume, Some(site), 0) {
+            // The task stays in tokio's queue, so other tasks can have this thread.
+            self.scheduler.me().is_delayed_before_poll = true;
+            let runtime = self.scheduler.me().job.map_or(0, |job| job.runtime);
+            return self.become_idle(runtime);
+        }
         let job = self.devices.tasks.begin_poll(self.scheduler);
         let (job, polls) = job.expect("a process without a thread is a task with a job");
         // tokio's queues would order the poll after the wake-up that has scheduled it.
         self.memory.acquire(job.data);
         // SAFETY: tokio's hook has made the function and its data for each other, and a job is taken once.
         self.as_program(|| unsafe { (job.run)(job.data, polls) });
-        self.threads.gates.remove(&self.scheduler.current);
-        self.threads.idle_workers.entry(job.runtime).or_default().push(self.gate);
         self.devices.tasks.end_poll(self.scheduler);
-        self.threads.return_threads(self.scheduler, &self.devices.tasks, job.runtime);
+        self.become_idle(job.runtime);
+    }
+
+    /// Offers this worker of a `runtime` to other tasks, and returns when one needs it.
+    fn become_idle(&mut self, runtime: usize) {
+        self.threads.gates.remove(&self.scheduler.current);
+        self.threads.idle_workers.entry(runtime).or_default().push(self.gate);
+        self.threads.return_threads(self.scheduler, &self.devices.tasks, runtime);
         self.switch();
     }
 

@@ -129,7 +129,12 @@ impl Sampler {
 
     /// Puts the untried places before all samples.
     pub(crate) fn hurry(&mut self) {
-        self.shared.is_short_of_time = true;
+        self.shared.is_short_of_time |= !self.shared.is_in_a_hurry();
+    }
+
+    /// Whether real time has changed the order or the number of the schedules.
+    pub(crate) fn has_followed_clock(&self) -> bool {
+        self.shared.is_short_of_time || self.shared.allowance.is_from_clock
     }
 
     /// Withdraws the claim of a complete bound, which means nothing for a nondeterministic test.
