@@ -26,12 +26,12 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
     project.write("tests/all.rs", TESTS);
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'test(by_the_setting)'\nreal-binaries = ['probe']\n");
     let plain = project.cargo_test(&[], &["--test", "all", "--", "same::", "real::"]).ends_with(0).stdout;
-    assert!(plain.contains("14 passed"), "{plain}");
+    assert!(plain.contains("22 passed"), "{plain}");
 
     explore_in(&project, "--test all --samples 60 same::").ends_with(0).does_not_say("for real").says_each(&[
-        "one_schedule_for_different_files: 1 schedule",
-        "one_schedule_for_a_sequence: 1 schedule",
-        "9 passed",
+        "no_race_for_different_files: 60 schedules; sequential; 60 seeds",
+        "no_race_in_a_sequence: 60 schedules; sequential; 60 seeds",
+        "11 passed",
     ]);
     explore_in(&project, "--test all --samples 5 real::").ends_with(0).says_each(&[
         "were not explored: `sh` is none of the workspace's binaries",
@@ -39,7 +39,13 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
         "it connects to 127.0.0.1:1; `--server 127.0.0.1:1` allows that",
         "`own-malloc` replaces `malloc`",
         "`probe` is among the `real-binaries`",
-        "5 passed",
+        "because `probe` calls `getrusage`",
+        "because `probe` makes the system call `tgkill`",
+        "because `probe` looks at `/proc/self/cmdline`",
+        "because the test calls `getsid` on a child",
+        "`probe` gets more descriptors than its three streams",
+        "because `probe` waits for a lock in shared memory",
+        "11 passed",
     ]);
     explore_in(&project, "--test all --samples 500 fails::")
         .ends_with(100)
@@ -49,7 +55,10 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
             "sends SIGKILL to probe 1",
             "panic in probe 1/main: called `Result::unwrap()`",
             "at src/bin/probe.rs:",
-            "3 failed",
+            "stat comes first",
+            "access comes first",
+            "openat2 comes first",
+            "6 failed",
         ]);
 
     let trace = Project::trace("programs", "all__fails__lost_update");

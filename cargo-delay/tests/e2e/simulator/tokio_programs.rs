@@ -30,8 +30,27 @@ fn flakes_of_pipes_and_hash_orders_are_reproduced() {
         "panic in main: the child is too early",
         "panic in main: the set has another order",
         "why: the test passes with another order of its `HashMap`s",
-        "40 schedules; sequential; 40 hash seeds",
+        "40 schedules; sequential; 40 seeds",
         "4 passed",
+    ]);
+}
+
+#[test]
+fn what_a_machine_decides_is_searched() {
+    explore("300", "machines::passes --strict").ends_with(0).says(&["3 passed"]);
+    explore("100", "machines::fails --strict").ends_with(100).says_each(&[
+        "no processor is left",
+        "needs a machine with 1\n",
+        "the table is too small",
+        "needs a machine with 16\n",
+        "why: the test passes with 2 processors",
+        "the number is unlucky",
+        "the thread has overslept",
+        "the task has overslept",
+        "the timer has fired in between",
+        "panic in thread 1: the detached thread is too early",
+        "a thread panics, and the result of its `join` is ignored",
+        "0 passed, 8 failed",
     ]);
 }
 

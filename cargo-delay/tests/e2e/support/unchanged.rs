@@ -7,13 +7,14 @@ use std::{fs, sync::LazyLock};
 pub(crate) static SERVICE: LazyLock<Project> = LazyLock::new(|| {
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));
     let modules = "mod bugs; mod clusters; mod conditions; mod correct; mod disk; mod flakes; mod guide; mod histories; mod links; \
-                   mod nodes; mod special;";
+                   mod machines; mod nodes; mod special;";
     let testkit = format!("path = '{}/testkit', features = ['linearizability']", env!("CARGO_MANIFEST_DIR"));
     let project =
         package_depending("service", &source, modules, &format!("\ntempfile = '3'\ndelay-testkit = {{ {testkit} }}"));
     project.write("src/histories.rs", include_str!("../../unchanged/histories.rs"));
     project.write("src/clusters.rs", include_str!("../../unchanged/clusters.rs"));
     project.write("src/links.rs", include_str!("../../unchanged/links.rs"));
+    project.write("src/machines.rs", include_str!("../../unchanged/machines.rs"));
     project.write("src/nodes.rs", include_str!("../../unchanged/nodes.rs"));
     project.write("src/conditions.rs", include_str!("../../unchanged/conditions.rs"));
     project.write("src/correct.rs", include_str!("../../unchanged/correct.rs"));

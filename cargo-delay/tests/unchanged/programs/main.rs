@@ -50,6 +50,14 @@ fn main() {
             while writeln!(io::stdout(), "{}", "x".repeat(4000)).is_ok() {}
         }
         ["handle"] => handle_signal(),
+        ["count-signals"] => count_signals(),
+        ["mask", path] => write_under_mask(path),
+        ["look", way, path] => process::exit(i32::from(!is_there(way, path))),
+        ["print", path] => print!("{}", fs::read_to_string(path).unwrap()),
+        ["greet", fd] => assert_eq!(unsafe { libc::write(fd.parse().unwrap(), c"hi".as_ptr().cast(), 2) }, 2),
+        ["usage"] => assert_eq!(unsafe { libc::getrusage(libc::RUSAGE_SELF, &mut mem::zeroed()) }, 0),
+        ["by-number"] => assert_eq!(unsafe { libc::syscall(libc::SYS_tgkill, process::id(), process::id(), 0) }, 0),
+        ["semaphore", path, action] => use_semaphore(path, action),
         ["obey", path] => obey(path),
         ["add", path] => fs::write(path, fs::read_to_string(path).unwrap() + "x").unwrap(),
         ["data-race"] => thread::scope(|scope| (0..2).for_each(|_| _ = scope.spawn(|| unsafe { PLAIN += 1 }))),
@@ -78,6 +86,60 @@ fn surroundings(parent: &str) {
 }
 
 /// Says when it is ready, and then when `SIGTERM` has come.
+/// Makes the wait that each line names, and prints its result and the number of signals so far.
+fn count_signals() {
+    static SIGNALS: AtomicU32 = AtomicU32::new(0);
+    extern "C" fn count(_: i32) {
+        SIGNALS.fetch_add(1, SeqCst);
+    }
+    unsafe { libc::signal(libc::SIGUSR1, count as *const () as usize) };
+    println!("ready");
+    for line in io::stdin().lines() {
+        let result = match line.unwrap().as_str() {
+            "poll" => unsafe { libc::poll(ptr::null_mut(), 0, -1) },
+            "sleep" => unsafe { libc::usleep(u32::MAX) },
+            _ => 0,
+        };
+        println!("{}", if result == 0 { SIGNALS.load(SeqCst) as i32 } else { -io::Error::last_os_error().raw_os_error().unwrap() });
+    }
+}
+
+/// Blocks `SIGTERM` until it has read a line and written the file at `path`.
+fn write_under_mask(path: &str) {
+    let mut set = unsafe { mem::zeroed() };
+    unsafe {
+        libc::sigaddset(&mut set, libc::SIGTERM);
+        libc::pthread_sigmask(libc::SIG_BLOCK, &set, ptr::null_mut());
+    }
+    println!("ready");
+    fs::write(path, io::stdin().lines().next().unwrap().unwrap()).unwrap();
+    unsafe { libc::sigprocmask(libc::SIG_UNBLOCK, &set, ptr::null_mut()) };
+}
+
+fn is_there(way: &str, path: &str) -> bool {
+    let (name, options) = (std::ffi::CString::new(path).unwrap(), [0_u64; 3]);
+    unsafe {
+        match way {
+            "stat" => libc::stat(name.as_ptr(), &mut mem::zeroed()) == 0,
+            "access" => libc::access(name.as_ptr(), libc::F_OK) == 0,
+            _ => libc::syscall(libc::SYS_openat2, libc::AT_FDCWD, name.as_ptr(), &options, size_of_val(&options)) >= 0,
+        }
+    }
+}
+
+fn use_semaphore(path: &str, action: &str) {
+    let file = File::options().read(true).write(true).open(path).unwrap();
+    unsafe {
+        let access = libc::PROT_READ | libc::PROT_WRITE;
+        let semaphore = libc::mmap(ptr::null_mut(), 4096, access, libc::MAP_SHARED, file.as_raw_fd(), 0).cast();
+        match action {
+            "init" => libc::sem_init(semaphore, 1, 0),
+            "wait" => libc::sem_wait(semaphore),
+            _ => libc::sem_post(semaphore),
+        };
+    }
+}
+
 fn handle_signal() {
     extern "C" fn handle(signal: i32) {
         unsafe { libc::_exit(signal) }

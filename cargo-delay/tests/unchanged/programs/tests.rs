@@ -120,6 +120,34 @@ mod same {
     }
 
     #[test]
+    fn a_handler_runs_first_and_ends_a_wait() {
+        let mut child = Peer::start(&mut probe(&["count-signals"]));
+        assert_eq!((child.answer().as_str(), child.signal(libc::SIGUSR1), child.ask("count")), ("ready", 0, 1));
+        for wait in ["poll", "sleep"] {
+            child.tell(wait);
+            let mut output = libc::pollfd { fd: child.1.get_ref().as_raw_fd(), events: libc::POLLIN, revents: 0 };
+            // A signal can come before the wait has begun.
+            while unsafe { libc::poll(&mut output, 1, 10) } == 0 {
+                child.signal(libc::SIGUSR1);
+            }
+            assert_eq!(child.answer(), (-libc::EINTR).to_string());
+        }
+        assert!(child.0.wait().unwrap().success());
+    }
+
+    #[test]
+    fn a_blocked_signal_to_a_group_stays_pending() {
+        let directory = directory();
+        let mut child = Peer::start(probe(&["mask", "a"]).current_dir(&directory).process_group(0));
+        let id = child.0.id() as i32;
+        assert_eq!(child.answer(), "ready");
+        assert_eq!(unsafe { (libc::getpgid(id), libc::killpg(id, libc::SIGTERM)) }, (id, 0));
+        child.tell("written");
+        assert_eq!(child.0.wait().unwrap().signal(), Some(libc::SIGTERM));
+        assert_eq!(fs::read_to_string(directory.path().join("a")).unwrap(), "written");
+    }
+
+    #[test]
     fn locks() {
         let directory = directory();
         let [mut one, mut two] = [(); 2].map(|()| Peer::obeying(&directory.path().join("a")));
@@ -154,12 +182,12 @@ mod same {
     }
 
     #[test]
-    fn one_schedule_for_different_files() {
+    fn no_race_for_different_files() {
         add_to_both(&directory(), ["a", "b"]);
     }
 
     #[test]
-    fn one_schedule_for_a_sequence() {
+    fn no_race_in_a_sequence() {
         let directory = directory();
         (0..3).for_each(|_| assert_eq!(outcome(probe(&["add", "a"]).current_dir(&directory)).0, 0));
         assert_eq!(fs::read_to_string(directory.path().join("a")).unwrap(), "xxx");
@@ -187,6 +215,47 @@ mod real {
     #[test]
     fn forks() {
         assert_eq!(outcome(&mut probe(&["fork"])).0, 0);
+    }
+
+    #[test]
+    fn makes_calls_that_are_not_listed() {
+        assert_eq!(outcome(&mut probe(&["usage"])).0, 0);
+    }
+
+    #[test]
+    fn passes_its_id_to_the_kernel() {
+        assert_eq!(outcome(&mut probe(&["by-number"])).0, 0);
+    }
+
+    #[test]
+    fn reads_its_command_line() {
+        assert!(outcome(&mut probe(&["print", "/proc/self/cmdline"])).1.contains("print"));
+    }
+
+    #[test]
+    fn is_asked_for_its_session() {
+        let mut child = Peer::start(&mut probe(&["count-signals"]));
+        assert_eq!(unsafe { libc::getsid(child.0.id() as i32) }, unsafe { libc::getsid(0) });
+        assert!(child.0.wait().unwrap().success());
+    }
+
+    #[test]
+    fn inherits_a_pipe() {
+        let (mut fds, mut greeting) = ([0; 2], [0_u8; 2]);
+        unsafe { libc::pipe(fds.as_mut_ptr()) };
+        let mut child = probe(&["greet", &fds[1].to_string()]).spawn().unwrap();
+        unsafe { libc::close(fds[1]) };
+        assert!(child.wait().unwrap().success());
+        assert_eq!((unsafe { libc::read(fds[0], greeting.as_mut_ptr().cast(), 2) }, &greeting), (2, b"hi"));
+    }
+
+    #[test]
+    fn shares_a_semaphore() {
+        let directory = directory();
+        fs::write(directory.path().join("a"), [0; 4096]).unwrap();
+        let start = |action| probe(&["semaphore", "a", action]).current_dir(&directory).spawn().unwrap();
+        start("init").wait().unwrap();
+        [start("wait"), start("post")].iter_mut().for_each(|child| assert!(child.wait().unwrap().success()));
     }
 
     #[test]
@@ -224,6 +293,28 @@ mod fails {
         child.kill().unwrap();
         child.wait().unwrap();
         assert_ne!(fs::read_to_string(directory.path().join("a")).unwrap(), "");
+    }
+
+    fn looks_for_a_new_file(way: &str) {
+        let directory = directory();
+        let mut child = probe(&["look", way, "new"]).current_dir(&directory).spawn().unwrap();
+        fs::write(directory.path().join("new"), "").unwrap();
+        assert!(child.wait().unwrap().success(), "{way} comes first");
+    }
+
+    #[test]
+    fn stat() {
+        looks_for_a_new_file("stat");
+    }
+
+    #[test]
+    fn access() {
+        looks_for_a_new_file("access");
+    }
+
+    #[test]
+    fn openat2() {
+        looks_for_a_new_file("openat2");
     }
 
     #[test]

@@ -172,3 +172,22 @@ impl Threads {
         everything
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_thread_that_first_runs_after_a_membarrier_has_had_a_fence() {
+        for has_barrier in [false, true] {
+            let mut threads = Threads::default();
+            threads.switch_to(0);
+            let before = threads.now();
+            if has_barrier {
+                threads.fence_everywhere();
+            }
+            threads.switch_to(1);
+            assert_eq!(threads.clock().covers(before), has_barrier);
+        }
+    }
+}
