@@ -2,7 +2,7 @@
 
 use crate::support::{
     project::Project,
-    unchanged::{SERVICE, explore, package},
+    unchanged::{SERVICE, explore, explore_in, package},
 };
 use std::{fs, net::TcpListener};
 
@@ -37,14 +37,15 @@ fn flakes_of_pipes_and_hash_orders_are_reproduced() {
 
 #[test]
 fn what_a_machine_decides_is_searched() {
-    explore("300", "machines::passes --strict").ends_with(0).says(&["3 passed"]);
-    explore("100", "machines::fails --strict").ends_with(100).says_each(&[
+    explore_in(&SERVICE, "--samples 300 --strict machines::passes").ends_with(0).says(&["3 passed"]);
+    explore_in(&SERVICE, "--samples 100 --strict machines::fails").ends_with(100).says_each(&[
         "no processor is left",
         "needs a machine with 1\n",
         "the table is too small",
         "needs a machine with 16\n",
         "why: the test passes with 2 processors",
         "the number is unlucky",
+        "why: the test passes with other random numbers",
         "the thread has overslept",
         "the task has overslept",
         "the timer has fired in between",

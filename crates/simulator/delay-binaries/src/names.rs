@@ -2,7 +2,7 @@
 
 use crate::code_map;
 use delay_formats::site::is_std_file;
-use delay_sim::wire::{CODE_BYTES, Code, Site, executable::Executable};
+use delay_sim::wire::{CODE_BYTES, Code, FILES, SOCKETS, Site, executable::Executable};
 use std::{
     cell::{OnceCell, RefCell},
     collections::HashMap,
@@ -204,10 +204,12 @@ impl Names {
         }
     }
 
-    pub fn operation(&self, site: Site) -> String {
+    /// The name of the operation at a `site`, which uses this `address`.
+    pub fn operation(&self, site: Site, address: usize) -> String {
         let symbol = self.mangled_symbol(site.callee).filter(|_| site.callee != 0).map(str::to_owned);
         let name =
             symbol.or_else(|| self.line(site.caller)?.1).map(|name| code_map::short_name(&code_map::demangle(&name)));
-        name.map_or("an atomic operation".to_owned(), |name| name.trim_start_matches(':').to_owned())
+        let unnamed = if [FILES, SOCKETS].contains(&address) { "a function of libc" } else { "an atomic operation" };
+        name.map_or(unnamed.to_owned(), |name| name.trim_start_matches(':').to_owned())
     }
 }

@@ -260,7 +260,7 @@ impl<'a> Reader<'a, '_> {
             (line.call, line.text) = (Rc::clone(call), call.name.clone());
         }
         if line.text.is_empty() {
-            line.text = self.names.operation(event.site);
+            line.text = self.names.operation(event.site, event.address);
         }
         if races && !std::mem::replace(&mut line.races, true) {
             line.within.clear();

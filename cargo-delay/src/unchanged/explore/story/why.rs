@@ -175,8 +175,14 @@ impl<'a> Story<'a> {
 
     /// What another seed changes in this test.
     fn seeded_choices(&self) -> String {
+        let has = |fact: Fact| self.execution.has(fact);
+        // A test with timers reads the clock for those.
+        let is_random = has(Fact::DrawsRandom) || has(Fact::ReadsClock) && !has(Fact::UsesTime);
+        if is_random && !has(Fact::DrawsHashKeys) && !has(Fact::HasRuntime) {
+            return "other random numbers".to_owned();
+        }
         let selects = self.events.iter().filter(|event| event.kind == Kind::Selects).count();
-        let random = self.execution.has(Fact::DrawsRandom).then_some(", or other random numbers");
+        let random = is_random.then_some(", or other random numbers");
         let others: String = random
             .into_iter()
             .chain((selects > 1).then_some(", or other orders in several polls of `select!`"))

@@ -183,7 +183,7 @@ impl Execution {
     /// Whether another seed may give the program other hash orders or random numbers. A runtime draws the keys of its thread's hash maps
     /// before the program can, so those may be in use too.
     pub(crate) fn depends_on_seed(&self) -> bool {
-        self.has(Fact::UsesSeed) || self.has(Fact::Draws) || self.has(Fact::HasRuntime)
+        [Fact::DrawsHashKeys, Fact::HasRuntime, Fact::Draws, Fact::ReadsClock].into_iter().any(|fact| self.has(fact))
     }
 
     /// The number of processors that the program has seen, unless that is the usual one.

@@ -60,7 +60,7 @@ impl Sim {
         // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
         let site = call.site;
         if site.caller != 0 && !call.is_logging {
-            self.scheduler.facts.learn(Fact::UsesSeed);
+            self.scheduler.facts.learn(Fact::ReadsClock);
         }
         if is_date(clock) && site.own != 0 {
             self.scheduler.facts.learn(Fact::ReadsDate);
@@ -104,7 +104,7 @@ wrap! {
     fn getrandom(sim, buffer: *mut c_void, length: usize, flags: u32) -> isize {
         if flags & libc::GRND_INSECURE == 0 && sim.draws_real_bytes() { return getrandom::real(buffer, length, flags); }
         if flags & libc::GRND_INSECURE != 0 && frames::site().caller != 0 {
-            sim.scheduler.facts.learn(Fact::UsesSeed);
+            sim.scheduler.facts.learn(Fact::DrawsHashKeys);
         }
         fill(sim, buffer, length)
     }

@@ -55,6 +55,7 @@ fn namesake(number: c_long) -> Option<(*const (), Width)> {
         libc::SYS_clock_gettime => int(repeatable::clock_gettime as _),
         libc::SYS_nanosleep => int(threads::nanosleep as _),
         libc::SYS_sched_yield => int(threads::sched_yield as _),
+        libc::SYS_kill => int(kill as _),
         libc::SYS_gettid => int(threads::gettid as _),
         libc::SYS_openat => int(files::openat as _),
         libc::SYS_writev => long(io::writev as _),

@@ -43,12 +43,8 @@ impl Sim {
     /// Sleeps until `deadline`. If a signal handler ends the sleep sooner, the error has the nanoseconds that were left.
     fn sleep(&mut self, deadline: u64) -> Result<(), u64> {
         self.mark_wait();
-        self.scheduler.begins_sleep();
         if self.block_until_signal(Wait::Time, Some(deadline), Interruption::Always).is_err() {
             return Err(NodeClock::of(self.scheduler).measured(deadline.saturating_sub(self.scheduler.clock.now())));
-        }
-        if self.scheduler.may_be_slow() && frames::is_in_program() {
-            self.scheduler.may_oversleep();
         }
         Ok(())
     }

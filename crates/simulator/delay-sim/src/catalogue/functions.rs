@@ -50,8 +50,8 @@ const HARMLESS: [&str; 10] = [
     // Text, numbers and sorting.
     "abs atof atoi atol atoll basename bcmp bcopy bsearch btowc bzero copysign dirname div explicit_bzero fdelt ffs ffsl ffsll finite
      fnmatch frexp frexpf frexpl htonl htons index isalnum isalpha isascii isblank iscntrl isdigit isgraph isinf islower isnan isprint
-     ispunct isspace isupper isxdigit labs ldexp ldexpf ldexpl ldiv llabs lldiv modf modff ntohl ntohs qsort rand random rawmemchr
-     regcomp regerror regexec regfree rindex scalbn sched_cpucount srand srandom stpcpy stpncpy tolower toupper towlower towupper
+     ispunct isspace isupper isxdigit labs ldexp ldexpf ldexpl ldiv llabs lldiv modf modff ntohl ntohs qsort rawmemchr
+     regcomp regerror regexec regfree rindex scalbn sched_cpucount stpcpy stpncpy tolower toupper towlower towupper
      wctob wctype wcwidth xpg_basename",
     // Locales and dates.
     "asctime bindtextdomain ctime dcgettext dgettext difftime duplocale freelocale gettext gmtime iconv iconv_close iconv_open

@@ -17,7 +17,7 @@ const HARMLESS: &[(c_long, &str)] = numbers! {
 /// Common calls that need a real process. They are listed only so that a result can name them.
 const NAMED: &[(c_long, &str)] = numbers! {
     SYS_capset SYS_clone SYS_close_range SYS_execve SYS_execveat SYS_exit SYS_exit_group SYS_getrusage SYS_io_setup SYS_ioprio_set
-    SYS_kcmp SYS_kill SYS_landlock_create_ruleset SYS_perf_event_open SYS_pidfd_getfd SYS_pidfd_send_signal SYS_prctl SYS_prlimit64
+    SYS_kcmp SYS_landlock_create_ruleset SYS_perf_event_open SYS_pidfd_getfd SYS_pidfd_send_signal SYS_prctl SYS_prlimit64
     SYS_process_vm_readv SYS_ptrace SYS_rseq SYS_rt_sigaction SYS_rt_sigprocmask SYS_sched_setaffinity SYS_seccomp SYS_setns
     SYS_setpriority SYS_setuid SYS_tgkill SYS_tkill SYS_unshare
 };

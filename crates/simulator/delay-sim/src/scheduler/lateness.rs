@@ -113,7 +113,7 @@ impl Scheduler {
         }
     }
 
-    /// The running thread is about to sleep. That sleep may last longer, even in a test that has nothing else to race.
+    /// The running thread is about to sleep, or to wait with a timeout. That may last longer, even in a test that has nothing else to race.
     pub(crate) fn begins_sleep(&mut self) {
         self.history.log.is_open |= self.may_be_slow() && !self.facts.has(Fact::HasRuntime);
     }

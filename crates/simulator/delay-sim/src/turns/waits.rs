@@ -74,6 +74,7 @@ impl Sim {
     fn begin_timed_wait(&mut self, wait: &Wait, deadline: u64) -> Option<Timer> {
         let stack = frames::stack_hash()?;
         self.scheduler.facts.learn(Fact::UsesTime);
+        self.scheduler.begins_sleep();
         self.scheduler.notes_timer(deadline);
         if let Some(measurement) = self.devices.measurement() {
             measurement.add_wait(stack, deadline.saturating_sub(self.scheduler.clock.now()));
@@ -134,6 +135,9 @@ impl Sim {
             self.end_timed_wait(timer);
         }
         self.resume();
+        if self.scheduler.may_be_slow() && self.scheduler.me().has_timed_out && frames::stack_hash().is_some() {
+            self.scheduler.may_oversleep();
+        }
         // The waits of destructors belong to the end of the test.
         if is_chosen || self.devices.tasks.has_recent_panic() && frames::is_in_program() && !frames::is_in_drop() {
             self.devices.tasks.has_waited(self.scheduler);

@@ -39,9 +39,10 @@ facts! {
     Selects = "selects",
     /// The program has asked for random numbers, other than the keys of std's hash maps, and has got them from the seed.
     Draws = "draws",
-    /// The program has drawn the keys of std's hash maps, or has read a clock, from which generators such as `fastrand` take their
-    /// seeds. Calls of the runtime alone do not count.
-    UsesSeed = "uses-seed",
+    /// Code other than the runtime has drawn the keys of std's hash maps.
+    DrawsHashKeys = "draws-hash-keys",
+    /// Such code has read a clock, from which generators such as `fastrand` take their seeds.
+    ReadsClock = "reads-clock",
     /// The test has a named server and has asked for random bytes, which then differ in every execution.
     DrawsFresh = "draws-fresh",
     /// The program has asked for random bytes, other than the keys of std's hash maps.
