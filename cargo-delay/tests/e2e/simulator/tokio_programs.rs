@@ -38,7 +38,7 @@ fn flakes_of_pipes_and_hash_orders_are_reproduced() {
 #[test]
 fn what_a_machine_decides_is_searched() {
     explore_in(&SERVICE, "--samples 300 --strict machines::passes").ends_with(0).says(&["3 passed"]);
-    explore_in(&SERVICE, "--samples 100 --strict machines::fails").ends_with(100).says_each(&[
+    explore_in(&SERVICE, "--samples 100 --deny slow-tasks machines::fails").ends_with(100).says_each(&[
         "no processor is left",
         "needs a machine with 1\n",
         "the table is too small",
