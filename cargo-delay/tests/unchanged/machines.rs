@@ -6,6 +6,7 @@ use std::{
     sync::{
         Arc, Mutex,
         atomic::{AtomicUsize, Ordering::SeqCst},
+        mpsc,
     },
     task::Poll,
     thread,
@@ -62,6 +63,23 @@ async fn fails_if_a_timer_fires_before_the_end() {
 }
 
 #[test]
+fn fails_if_a_ticker_runs_before_it_is_stopped() {
+    let (stamp, (stop, stopped)) = (Mutex::new(0), mpsc::channel::<()>());
+    thread::scope(|scope| {
+        let stamp = &stamp;
+        scope.spawn(move || {
+            while stopped.recv_timeout(50 * MILLISECOND) == Err(mpsc::RecvTimeoutError::Timeout) {
+                *stamp.lock().unwrap() += 1;
+            }
+        });
+        let first = *stamp.lock().unwrap();
+        let second = *stamp.lock().unwrap();
+        drop(stop);
+        assert!(first == second, "the ticker has run in between");
+    });
+}
+
+#[test]
 fn fails_if_a_detached_thread_loses_a_race() {
     static READY: AtomicUsize = AtomicUsize::new(0);
     thread::spawn(|| assert!(READY.load(SeqCst) == 1, "the detached thread is too early"));
@@ -72,6 +90,12 @@ fn fails_if_a_detached_thread_loses_a_race() {
 #[test]
 fn fails_for_an_ignored_join() {
     let _ = thread::spawn(|| panic!("nobody looks at this")).join();
+}
+
+#[test]
+#[should_panic = "a scoped thread panicked"]
+fn passes_if_a_scope_passes_the_panic_on() {
+    thread::scope(|scope| _ = scope.spawn(|| panic!("the test expects this too")));
 }
 
 #[test]

@@ -26,12 +26,12 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
     project.write("tests/all.rs", TESTS);
     project.write(".config/delay.toml", "[[overrides]]\nfilter = 'test(by_the_setting)'\nreal-binaries = ['probe']\n");
     let plain = project.cargo_test(&[], &["--test", "all", "--", "same::", "real::"]).ends_with(0).stdout;
-    assert!(plain.contains("22 passed"), "{plain}");
+    assert!(plain.contains("23 passed"), "{plain}");
 
     explore_in(&project, "--test all --samples 60 same::").ends_with(0).does_not_say("for real").says_each(&[
         "no_race_for_different_files: 60 schedules; sequential; 60 seeds",
         "no_race_in_a_sequence: 60 schedules; sequential; 60 seeds",
-        "11 passed",
+        "12 passed",
     ]);
     explore_in(&project, "--test all --samples 5 real::").ends_with(0).says_each(&[
         "were not explored: `sh` is none of the workspace's binaries",

@@ -37,7 +37,7 @@ fn flakes_of_pipes_and_hash_orders_are_reproduced() {
 
 #[test]
 fn what_a_machine_decides_is_searched() {
-    explore_in(&SERVICE, "--samples 300 --strict machines::passes").ends_with(0).says(&["3 passed"]);
+    explore_in(&SERVICE, "--samples 300 --strict machines::passes").ends_with(0).says(&["4 passed"]);
     explore_in(&SERVICE, "--samples 100 --deny slow-tasks machines::fails").ends_with(100).says_each(&[
         "no processor is left",
         "needs a machine with 1\n",
@@ -51,7 +51,8 @@ fn what_a_machine_decides_is_searched() {
         "the timer has fired in between",
         "panic in thread 1: the detached thread is too early",
         "a thread panics, and the result of its `join` is ignored",
-        "0 passed, 8 failed",
+        "the ticker has run in between",
+        "0 passed, 9 failed",
     ]);
 }
 

@@ -55,6 +55,7 @@ fn main() {
         ["look", way, path] => process::exit(i32::from(!is_there(way, path))),
         ["print", path] => print!("{}", fs::read_to_string(path).unwrap()),
         ["greet", fd] => assert_eq!(unsafe { libc::write(fd.parse().unwrap(), c"hi".as_ptr().cast(), 2) }, 2),
+        ["zone"] => print!("{}", unsafe { *libc::localtime_r(&0, &mut mem::zeroed()) }.tm_gmtoff),
         ["usage"] => assert_eq!(unsafe { libc::getrusage(libc::RUSAGE_SELF, &mut mem::zeroed()) }, 0),
         ["by-number"] => assert_eq!(unsafe { libc::syscall(libc::SYS_tgkill, process::id(), process::id(), 0) }, 0),
         ["semaphore", path, action] => use_semaphore(path, action),

@@ -148,6 +148,11 @@ mod same {
     }
 
     #[test]
+    fn each_child_has_its_time_zone() {
+        assert_eq!(["JST-9", "UTC0"].map(|zone| outcome(probe(&["zone"]).env("TZ", zone)).1), ["32400", "0"]);
+    }
+
+    #[test]
     fn locks() {
         let directory = directory();
         let [mut one, mut two] = [(); 2].map(|()| Peer::obeying(&directory.path().join("a")));

@@ -2,7 +2,7 @@
 
 use crate::code_map;
 use delay_formats::site::is_std_file;
-use delay_sim::wire::{CODE_BYTES, Code, FILES, SOCKETS, Site, executable::Executable};
+use delay_sim::wire::{CODE_BYTES, Code, Site, executable::Executable};
 use std::{
     cell::{OnceCell, RefCell},
     collections::HashMap,
@@ -204,12 +204,12 @@ impl Names {
         }
     }
 
-    /// The name of the operation at a `site`, which uses this `address`.
-    pub fn operation(&self, site: Site, address: usize) -> String {
+    /// The name of the operation at a `site`. One without a name is taken for an atomic operation, unless it `is_system_call`.
+    pub fn operation(&self, site: Site, is_system_call: bool) -> String {
         let symbol = self.mangled_symbol(site.callee).filter(|_| site.callee != 0).map(str::to_owned);
         let name =
             symbol.or_else(|| self.line(site.caller)?.1).map(|name| code_map::short_name(&code_map::demangle(&name)));
-        let unnamed = if [FILES, SOCKETS].contains(&address) { "a function of libc" } else { "an atomic operation" };
+        let unnamed = if is_system_call { "a system call" } else { "an atomic operation" };
         name.map_or(unnamed.to_owned(), |name| name.trim_start_matches(':').to_owned())
     }
 }

@@ -18,7 +18,7 @@ use delay_formats::{
     event::{Action, Verb},
     numbers::count,
 };
-use delay_sim::wire::{Act, Event, FILES, Fact, Kind};
+use delay_sim::wire::{Act, Event, FILES, Fact, Kind, SOCKETS};
 use std::{collections::HashMap, rc::Rc};
 
 /// A line names at most this many places in a dependency.
@@ -260,7 +260,7 @@ impl<'a> Reader<'a, '_> {
             (line.call, line.text) = (Rc::clone(call), call.name.clone());
         }
         if line.text.is_empty() {
-            line.text = self.names.operation(event.site, event.address);
+            line.text = self.names.operation(event.site, [FILES, SOCKETS].contains(&event.address));
         }
         if races && !std::mem::replace(&mut line.races, true) {
             line.within.clear();

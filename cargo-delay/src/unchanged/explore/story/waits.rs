@@ -214,7 +214,7 @@ impl<'a> Story<'a> {
         };
         let mut names = vec![match &call.library_callee {
             Some(name) if own.is_none() && !name.contains("Waker") => name.clone(),
-            _ if call.name.is_empty() => self.names.operation(event.site, event.address),
+            _ if call.name.is_empty() => self.names.operation(event.site, true),
             _ => call.name.clone(),
         }];
         // The other branches of a `select!` or a `join!`.

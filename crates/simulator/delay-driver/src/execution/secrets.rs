@@ -29,7 +29,8 @@ const CREDENTIAL_HEADERS: [&str; 4] = ["authorization", "cookie", "-key", "-toke
 #[derive(Debug)]
 struct Variable {
     name: String,
-    has_secret_name: bool,
+    /// The name or the value looks like that of a secret, so it is hidden even if the test has not asked for it by name.
+    is_suspect: bool,
     /// The printed forms of the value, and of those of its parts that a program may show without the rest.
     texts: Vec<String>,
 }
@@ -43,8 +44,18 @@ impl Variable {
             parts.filter(|part| part.len() >= SECRET_BYTES_MIN).flat_map(printed_forms).collect();
         texts.sort();
         texts.dedup();
-        (!texts.is_empty() && (has_secret_name || !is_of_tool)).then_some(Self { name, has_secret_name, texts })
+        (!texts.is_empty() && (has_secret_name || !is_of_tool)).then_some(Self {
+            name,
+            is_suspect: has_secret_name || looks_like_token(value),
+            texts,
+        })
     }
+}
+
+/// Whether a `value` is one word of letters and digits, as generated tokens are.
+fn looks_like_token(value: &str) -> bool {
+    let has = |is_wanted: fn(&u8) -> bool| value.as_bytes().iter().any(is_wanted);
+    has(u8::is_ascii_digit) && has(u8::is_ascii_alphabetic) && !value.contains([' ', ':'])
 }
 
 /// A `secret` as it is, and as `assert_eq!` shows it within a string and within a list of bytes.
@@ -106,7 +117,7 @@ impl Secrets {
     /// The secrets that an `execution` may have read.
     fn known_to(&self, execution: &Execution) -> Vec<&str> {
         let read: Vec<String> = execution.values(Fact::FindsVariables).collect();
-        self.texts(|variable| variable.has_secret_name || read.contains(&variable.name))
+        self.texts(|variable| variable.is_suspect || read.contains(&variable.name))
     }
 
     /// The longest come first, because one secret may contain another.
@@ -142,8 +153,11 @@ fn hide_in_text(text: &mut String, secrets: &[&str]) {
 fn hide_in_stream(bytes: &mut [u8], secrets: &[&str]) {
     let mut ranges = credentials(bytes);
     for secret in secrets.iter().map(|secret| secret.as_bytes()) {
-        let starts = bytes.windows(secret.len()).enumerate().filter(|(_, window)| *window == secret);
-        ranges.extend(starts.map(|(start, _)| start..start + secret.len()));
+        // A short read leaves the beginning of a token in the middle of a message. The beginning of a URL is no secret.
+        let least = if secret.contains(&b':') { secret.len() } else { SECRET_BYTES_MIN.max(secret.len() / 2) };
+        let starts = bytes.windows(least).enumerate().filter(|(_, window)| secret.starts_with(window));
+        let matching = |start: usize| bytes[start..].iter().zip(secret).take_while(|(a, b)| a == b).count();
+        ranges.extend(starts.map(|(start, _)| start..start + matching(start)));
         for length in PART_BYTES_MIN..secret.len().min(bytes.len() + 1) {
             ranges.extend(bytes.starts_with(&secret[secret.len() - length..]).then_some(0..length));
             ranges.extend(bytes.ends_with(&secret[..length]).then(|| bytes.len() - length..bytes.len()));
@@ -194,6 +208,7 @@ mod tests {
         let variables = [
             ("LOGIN", "opensesame"),
             ("UNREAD", "a setting"),
+            ("UNREAD_ID", "x7Kq29mZp4"),
             ("SHORT", "1234567"),
             ("CARGO_PKG_NAME", "bookshop"),
             ("CARGO_REGISTRY_TOKEN", "cio12345678"),
@@ -204,7 +219,7 @@ mod tests {
         Secrets::new(variables.map(|(name, value)| (name.to_owned(), value.to_owned())))
     }
 
-    /// An execution that has read all variables but `UNREAD` and cargo's token.
+    /// An execution that has read all variables but the `UNREAD` ones and cargo's token.
     fn execution() -> Execution {
         let mut execution = Execution::default();
         for name in ["LOGIN", "SHORT", "CARGO_PKG_NAME", "DATABASE_URL", "PEM"] {
@@ -239,6 +254,11 @@ mod tests {
         assert_eq!(shown("AUTH hunter2hunter2 to postgres."), "AUTH ************** to postgres.");
         assert_eq!(shown("a: first line, b: second line."), "a: **********, b: ***********.");
         assert_eq!([shown("AUTH opens"), shown("esame\n"), shown("opens up")], ["AUTH *****", "*****\n", "opens up"]);
+    }
+
+    #[test]
+    fn a_token_is_hidden_although_it_was_not_read_by_name_or_is_cut_short() {
+        assert_eq!(shown("id x7Kq29mZp4, then x7Kq29mZp and x7Kq2."), "id **********, then ********* and x7Kq2.");
     }
 
     #[test]

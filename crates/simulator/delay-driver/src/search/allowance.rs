@@ -6,6 +6,7 @@
 
 use crate::execution::Execution;
 use delay_sim::wire::{Fact, Relevance, Settings};
+use std::time::Duration;
 
 /// The cost of a schedule apart from its steps, such as the start of libtest, counted in steps.
 const WORK_PER_PROCESS: u64 = 4_000;
@@ -26,8 +27,16 @@ const QUICK_WORK: u64 = 100_000;
 /// many steps to delay. A test that mostly waits for a server or computes gets fewer, and at least one.
 const SCHEDULES_PER_PLACE_MAX: u64 = 16;
 
-/// The allowance of a test in which only the seed can make a difference. A test that takes few steps gets about 60 seeds.
+/// The allowance of a test in which only the seed can make a difference. That is enough for about 60 schedules of few steps.
 const SEED_WORK: u64 = 250_000;
+
+/// The first execution includes the start of the test's binary, which can take this long on a busy machine.
+const START_TIME: Duration = Duration::from_millis(50);
+
+/// The work that an execution is taken to have done at least, if it has taken this much `time`.
+fn work_in(time: Duration) -> u64 {
+    time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR
+}
 
 /// The work of an execution. Unlike time, work is the same on every machine.
 pub(crate) fn work(execution: &Execution) -> u64 {
@@ -55,9 +64,10 @@ impl Allowance {
         if !is_default {
             return Self { is_quick: counted <= QUICK_WORK, ..Self::FULL };
         }
-        let cost = counted.max(first.time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR);
+        let cost = counted.max(work_in(first.time));
         let is_quick = cost <= QUICK_WORK;
         if !first.offers_choices() && first.candidates.is_empty() {
+            let cost = counted.max(work_in(first.time.saturating_sub(START_TIME)));
             return Self {
                 is_quick: true,
                 is_from_clock: cost > counted,

@@ -127,6 +127,15 @@ wrap! {
         seconds
     }
 
+    // Unlike its relatives, this keeps the time zone of its first call, which may have been that of another program.
+    fn localtime_r(sim, time: *const i64, result: *mut libc::tm) -> *mut libc::tm {
+        unsafe extern "C" {
+            fn tzset();
+        }
+        if sim.programs.are_in_use() { tzset(); }
+        localtime_r::real(time, result)
+    }
+
     fn gettimeofday(sim, time: *mut libc::timeval, zone: *mut c_void) -> i32 {
         let timespec { tv_sec, tv_nsec } = sim.read_clock(libc::CLOCK_REALTIME);
         if let Some(time) = time.as_mut() { *time = libc::timeval { tv_sec, tv_usec: tv_nsec / 1000 }; }

@@ -10,17 +10,10 @@ use crate::{
         Sim,
         conflicts::Subject,
         programs::{end_running, needs_real_process},
-        signals::{self, SIGNAL_MAX, bits, real_action},
+        signals::{self, SIGNAL_MAX, bits, name, real_action},
     },
     wire::{Fact, Kind, Relevance, SOCKETS},
 };
-
-/// Such as `SIGTERM`, or `signal 40`.
-fn name(signal: i32) -> String {
-    const NAMES: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM";
-    let known = NAMES.split(' ').zip(1..).find(|(_, number)| *number == signal);
-    known.map_or(format!("signal {signal}"), |(name, _)| format!("SIG{name}"))
-}
 
 fn step(sim: &mut Sim) {
     sim.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), SOCKETS);

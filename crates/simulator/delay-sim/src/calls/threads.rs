@@ -127,6 +127,7 @@ wrap! {
 
     // A panic is about to continue at this `landing_pad`. If the pad is in the code with which std starts a thread, nobody has caught the panic.
     fn _Unwind_SetIP(sim, context: *mut c_void, landing_pad: usize) -> () {
+        sim.devices.tasks.thread_unwinds(sim.scheduler);
         if may_go_unnoticed(sim) && frames::is_at_root(landing_pad + 1, _Unwind_GetGR(context, FRAME_REGISTER)) {
             sim.devices.tasks.thread_panics(sim.scheduler);
         }

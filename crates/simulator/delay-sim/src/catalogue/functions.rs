@@ -12,7 +12,7 @@ const MODELLED: &str = "
     fchdir fchmod fchmodat fchown fchownat fcntl fcntl64 fdatasync fdopen fdopendir flock fopen fopen64 free fremovexattr freopen
     freopen64 fsetxattr fstatat fstatat64 fsync ftruncate ftruncate64 futimens futimes futimesat get_nprocs getaddrinfo getcwd
     getentropy getenv getpeername getpgid getpgrp getpid getppid getrandom getsockname getsockopt gettid gettimeofday getxattr
-    inotify_add_watch inotify_init1 ioctl kill killpg lchmod lchown lgetxattr link linkat listen listxattr llistxattr lockf lockf64
+    inotify_add_watch inotify_init1 ioctl kill killpg lchmod lchown lgetxattr link linkat listen listxattr llistxattr localtime_r lockf lockf64
     lremovexattr lseek lseek64 lsetxattr lstat lstat64 lutimes memfd_create mkdir mkdirat mkdtemp mkfifo mkfifoat mknod mknodat
     mkostemp mkostemp64 mkostemps mkostemps64 mkstemp mkstemp64 mkstemps mkstemps64 mmap mmap64 mremap msync munmap nanosleep open
     open64 openat openat64 opendir pipe pipe2 poll popen posix_fallocate posix_fallocate64 posix_spawn
@@ -37,7 +37,7 @@ const ONLY_FOR_TEST: &str = "
     sigqueue tcsetpgrp tgkill timer_create";
 
 /// Functions that compute, or that use only what [`Surroundings`](crate::real::surroundings::Surroundings) gives each program.
-/// [`base_name`] removes the decorations that these names lack.
+/// A function that keeps state in libc is not among them, since all programs share that state. [`base_name`] removes the decorations that these names lack.
 const HARMLESS: [&str; 10] = [
     // The start of a program, its errors, and its libraries.
     "assert_fail backtrace backtrace_symbols chk_fail cxa_thread_atexit_impl dl_iterate_phdr _dl_find_object dladdr dlclose dlerror
@@ -54,11 +54,11 @@ const HARMLESS: [&str; 10] = [
      regcomp regerror regexec regfree rindex scalbn sched_cpucount stpcpy stpncpy tolower toupper towlower towupper
      wctob wctype wcwidth xpg_basename",
     // Locales and dates.
-    "asctime bindtextdomain ctime dcgettext dgettext difftime duplocale freelocale gettext gmtime iconv iconv_close iconv_open
-     localeconv localtime mktime newlocale nl_langinfo setlocale textdomain timegm tzset uselocale",
+    "asctime dcgettext dgettext difftime duplocale freelocale gettext gmtime iconv iconv_close iconv_open
+     localeconv localtime mktime newlocale nl_langinfo timegm tzset uselocale",
     // Streams.
     "asprintf clearerr dprintf fclose feof ferror fflush fgetc fgets fileno flockfile fmemopen fprintf fputc fputs fread fscanf fseek
-     fseeko ftell ftello funlockfile fwrite getc getchar getdelim getline open_memstream overflow printf putc putchar puts rewind scanf
+     fseeko ftell ftello funlockfile fwrite getc getdelim getline open_memstream overflow printf putc putchar puts rewind
      setbuf setvbuf snprintf sprintf sscanf uflow ungetc vasprintf vdprintf vfprintf vprintf vsnprintf vsprintf vsscanf",
     // Open files and directories.
     "alphasort closedir dirfd fgetxattr flistxattr fpathconf fstat fstatfs fstatvfs fxstat fxstatat getdents getmntent endmntent

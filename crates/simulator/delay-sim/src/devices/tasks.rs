@@ -12,9 +12,12 @@ use std::collections::{BTreeMap, btree_map::Entry};
 /// its report also shows what the panic has led to.
 const STEPS_AFTER_PANIC: u32 = 100_000;
 
+/// The ids from this one on stand for threads.
+const FIRST_THREAD_ID: u64 = 1 << 63;
+
 /// An id for a `thread` that no task has.
 fn thread_id(thread: usize) -> u64 {
-    1 << 63 | thread as u64
+    FIRST_THREAD_ID + thread as u64
 }
 
 #[derive(Default)]
@@ -154,6 +157,12 @@ impl Tasks {
         if let Entry::Vacant(entry) = self.unjoined_panics.entry(thread_id(scheduler.current)) {
             entry.insert((scheduler.history.log.attribute_panic(scheduler.current, ""), false));
         }
+    }
+
+    /// The running thread unwinds. That passes on the earlier panics of the threads that it has started, as `thread::scope` does.
+    pub(crate) fn thread_unwinds(&mut self, scheduler: &Scheduler) {
+        let is_passed_on = |id: &u64, _: &mut _| scheduler.is_ancestor_of((id - FIRST_THREAD_ID) as usize);
+        self.unjoined_panics.extract_if(FIRST_THREAD_ID.., is_passed_on).for_each(drop);
     }
 
     /// The running process joins a `thread` at this `site`.

@@ -16,7 +16,7 @@ use crate::{
         table::{self, Table},
     },
     scheduler::{Scheduler, lateness},
-    wire::{Candidate, Fact, Kind, Relevance, Reply, Site, WITHIN_CALL, delay, mix},
+    wire::{Candidate, Fact, Kind, Relevance, Reply, Site, Switch, WITHIN_CALL, delay, mix},
 };
 use std::{
     cell::LazyCell,
@@ -236,10 +236,10 @@ impl Offers<'_> {
                 continue;
             }
             if after == 0 && self.scheduler.schedule.settings.has_lateness() {
-                // Other searches have tried the schedules in which nobody is late.
+                // Other searches have tried the schedules in which nobody is late. If this execution has a lateness, the offer replaces it.
                 if entry.is_expiry() {
                     offer(place, CANCELLATION, steps, relevance, self.scheduler.deviation(entry, 1));
-                } else if (!is_choice || entry.is_request) && !is_after && self.scheduler.may_be_slow() {
+                } else if (!is_choice || entry.is_request) && !is_after && self.scheduler.has(Switch::SlowTasks) {
                     let lateness =
                         if entry.too_late > 0 && lot % 3 > 0 { entry.too_late } else { lateness::drawn(lot) };
                     offer(place, weight, steps, relevance, self.scheduler.deviation(entry, delay::LATE + lateness));

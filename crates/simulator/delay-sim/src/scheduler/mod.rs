@@ -104,6 +104,8 @@ pub(crate) struct Process {
     /// The first process whose first call in the user's code was the same. The two are taken to run the same code.
     pub(crate) kind: u32,
     draws: u64,
+    /// The process that has started it. The first one is its own parent.
+    parent: usize,
     pub(crate) children: u32,
     /// The next thread that it starts is that of this caller of a scenario.
     pub(crate) next_caller: Option<usize>,
@@ -298,12 +300,14 @@ impl Scheduler {
         let hash = mix_bytes(self.schedule.seed, &name);
         let Process { host, program, tie, .. } = *self.me();
         let tie = if tie == Tie::Orphan { tie } else { Tie::Host };
+        let parent = self.current;
         let signals = Signals { mask: self.me().signals.mask, ..Signals::default() };
         self.processes.push(Process {
             name,
             hash,
             deviations,
             site,
+            parent,
             host,
             program,
             signals,
@@ -333,6 +337,12 @@ impl Scheduler {
         let thread = self.add(name, site);
         self.make_ready(thread);
         thread
+    }
+
+    /// Whether the running process has started `process`, itself or through others.
+    pub(crate) fn is_ancestor_of(&self, process: usize) -> bool {
+        let parent = |child: &usize| (*child > 0).then(|| self.processes[*child].parent);
+        std::iter::successors(parent(&process), parent).any(|ancestor| ancestor == self.current)
     }
 
     /// A random number of the running process, which does not depend on what others have drawn.

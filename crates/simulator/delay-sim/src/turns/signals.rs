@@ -18,6 +18,14 @@ pub(crate) const SIGNAL_MAX: i32 = 64;
 /// The signals that a process ignores unless it has a handler.
 const IGNORED_SIGNALS: [i32; 4] = [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
 
+/// Such as `SIGTERM`, or `signal 40`.
+pub(crate) fn name(signal: i32) -> String {
+    const NAMES: &str =
+        "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU";
+    let known = NAMES.split(' ').zip(1..).find(|(_, number)| *number == signal);
+    known.map_or(format!("signal {signal}"), |(name, _)| format!("SIG{name}"))
+}
+
 /// One call of a signal handler.
 struct Delivery {
     handler: usize,
@@ -78,7 +86,7 @@ fn act_without_handler(sim: &mut Sim, program: usize, signal: i32) {
         return;
     }
     if program == TEST || (libc::SIGSTOP..=libc::SIGTTOU).contains(&signal) {
-        needs_real_process(sim, &format!("sends signal {signal}, which is not simulated for that process"));
+        needs_real_process(sim, &format!("sends {}, which is not simulated for that process", name(signal)));
     }
     Target { sim, program }.end(signal);
 }
