@@ -104,7 +104,7 @@ fn pins_of_races_risks_and_faults_survive_a_log_line_an_idle_task_and_an_earlier
         "--faults=io-error=1",
         "--faults=crash=1",
     ]) {
-        project.delay(&["test", test, flag, "--samples", "60", "--deny", "flavor,requests,slow-tasks"]).ends_with(100);
+        project.delay(&["test", test, flag, "--samples", "400", "--deny", "flavor,requests,slow-tasks"]).ends_with(100);
         let trace = Project::trace("edited", &format!("edited__pinned__{test}"));
         project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
     }

@@ -41,19 +41,6 @@ impl Sim {
         self.epochs.draws_fresh_bytes(&mut self.scheduler.facts)
     }
 
-    /// The program asks for the number of processors.
-    fn count_processors(&mut self) -> u32 {
-        let (site, processors) = (frames::site(), self.scheduler.schedule.settings.processors());
-        if site.caller != 0 {
-            self.scheduler.facts.set_once(Fact::Processors, &processors);
-        }
-        if site.is_direct() {
-            self.scheduler.facts.learn(Fact::CountsProcessors);
-            self.devices.tasks.workers.counts_processors(self.scheduler);
-        }
-        processors
-    }
-
     fn read_clock(&mut self, clock: i32) -> timespec {
         let call = frames::walk();
         self.before(call, Kind::Read, 0);
@@ -84,6 +71,19 @@ impl Sim {
         let time = self.epochs.shown(NodeClock::of(self.scheduler), clock, now);
         to_timespec(if is_date(clock) { self.devices.race.shown_date(time) } else { time })
     }
+}
+
+/// The program asks for the number of processors.
+fn count_processors(sim: &mut Sim) -> u32 {
+    let (site, processors) = (frames::site(), sim.scheduler.schedule.settings.processors());
+    if site.caller != 0 {
+        sim.scheduler.facts.set_once(Fact::Processors, &processors);
+    }
+    if site.is_direct() {
+        sim.scheduler.facts.learn(Fact::CountsProcessors);
+        sim.devices.tasks.workers.counts_processors(sim.scheduler);
+    }
+    processors
 }
 
 /// # Safety
@@ -143,18 +143,18 @@ wrap! {
     }
 
     fn sched_getaffinity(sim, process: i32, bytes: usize, set: *mut libc::cpu_set_t) -> i32 {
-        let mask = ((1_u32 << sim.count_processors()) - 1).to_le_bytes();
+        let mask = ((1_u32 << count_processors(sim)) - 1).to_le_bytes();
         set.cast::<u8>().write_bytes(0, bytes);
         set.cast::<u8>().copy_from(mask.as_ptr(), bytes.min(mask.len()));
         0
     }
 
     fn get_nprocs(sim) -> i32 {
-        sim.count_processors() as i32
+        count_processors(sim) as i32
     }
 
     fn sysconf(sim, name: i32) -> libc::c_long where name == libc::_SC_NPROCESSORS_ONLN => {
-        sim.count_processors().into()
+        count_processors(sim).into()
     }
 
     fn sched_getcpu(_sim) -> i32 {

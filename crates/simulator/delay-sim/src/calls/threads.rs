@@ -39,25 +39,23 @@ unsafe extern "C" {
 /// DWARF's number of the frame pointer.
 const FRAME_REGISTER: i32 = if cfg!(target_arch = "x86_64") { 6 } else { 29 };
 
-impl Sim {
-    /// Sleeps until `deadline`. If a signal handler ends the sleep sooner, the error has the nanoseconds that were left.
-    fn sleep(&mut self, deadline: u64) -> Result<(), u64> {
-        self.mark_wait();
-        if self.block_until_signal(Wait::Time, Some(deadline), Interruption::Always).is_err() {
-            return Err(NodeClock::of(self.scheduler).measured(deadline.saturating_sub(self.scheduler.clock.now())));
-        }
-        Ok(())
+/// Sleeps until `deadline`. If a signal handler ends the sleep sooner, the error has the nanoseconds that were left.
+fn sleep_until(sim: &mut Sim, deadline: u64) -> Result<(), u64> {
+    sim.mark_wait();
+    if sim.block_until_signal(Wait::Time, Some(deadline), Interruption::Always).is_err() {
+        return Err(NodeClock::of(sim.scheduler).measured(deadline.saturating_sub(sim.scheduler.clock.now())));
     }
+    Ok(())
+}
 
-    /// The same with the result of `clock_nanosleep`.
-    ///
-    /// # Safety
-    /// `left` is null, or can be written.
-    unsafe fn sleep_precisely(&mut self, deadline: u64, left: *mut timespec) -> i32 {
-        let Err(time) = self.sleep(deadline) else { return 0 };
-        left.as_mut().into_iter().for_each(|left| *left = to_timespec(time));
-        libc::EINTR
-    }
+/// The same with the result of `clock_nanosleep`.
+///
+/// # Safety
+/// `left` is null, or can be written.
+unsafe fn sleep_precisely(sim: &mut Sim, deadline: u64, left: *mut timespec) -> i32 {
+    let Err(time) = sleep_until(sim, deadline) else { return 0 };
+    left.as_mut().into_iter().for_each(|left| *left = to_timespec(time));
+    libc::EINTR
 }
 
 /// Whether the test can pass although the running thread panics. The panic of a main thread shows in the exit status of its process,
@@ -161,7 +159,7 @@ wrap! {
 
     fn nanosleep(sim, time: *const timespec, left: *mut timespec) -> i32 {
         let deadline = deadline_after(sim.scheduler, nanoseconds(&*time));
-        if sim.sleep_precisely(deadline, left) == 0 { 0 } else { fail(libc::EINTR) }
+        if sleep_precisely(sim, deadline, left) == 0 { 0 } else { fail(libc::EINTR) }
     }
 
     fn clock_nanosleep(sim, clock: i32, flags: i32, time: *const timespec, left: *mut timespec) -> i32 {
@@ -171,17 +169,17 @@ wrap! {
         } else {
             deadline_after(sim.scheduler, nanoseconds(&*time))
         };
-        sim.sleep_precisely(deadline, if is_absolute { ptr::null_mut() } else { left })
+        sleep_precisely(sim, deadline, if is_absolute { ptr::null_mut() } else { left })
     }
 
     fn usleep(sim, microseconds: u32) -> i32 {
         let deadline = deadline_after(sim.scheduler, u64::from(microseconds) * 1000);
-        sim.sleep(deadline).map_or_else(|_| fail(libc::EINTR), |()| 0)
+        sleep_until(sim, deadline).map_or_else(|_| fail(libc::EINTR), |()| 0)
     }
 
     fn sleep(sim, seconds: u32) -> u32 {
         let deadline = deadline_after(sim.scheduler, u64::from(seconds) * SECOND);
-        sim.sleep(deadline).err().map_or(0, |left| (left / SECOND) as u32)
+        sleep_until(sim, deadline).err().map_or(0, |left| (left / SECOND) as u32)
     }
 
     // std asks this before `main`. For the main thread glibc reads `/proc/self/maps`, which takes a tenth of a short execution.

@@ -3,7 +3,7 @@
 use super::slice::Slice;
 use crate::{
     machine::frames,
-    scheduler::lateness::Timer,
+    scheduler::{lateness::Timer, sleepers},
     turns::Sim,
     wire::{Fact, Kind, Site, hook, mix},
 };
@@ -55,7 +55,7 @@ impl Sim {
             hook::Timer::HasLeft(left) => return self.poll_timer(left),
             hook::Timer::Fires => {
                 if self.scheduler.may_be_slow() && self.scheduler.me().timer.is_some_and(|timer| timer.is_own_sleep) {
-                    self.scheduler.may_oversleep();
+                    sleepers::may_oversleep(self.scheduler);
                 }
                 self.devices.guards.timer_fires(self.scheduler, &mut self.devices.sleeps);
                 self.narrate_call(Kind::Fires, 0);
@@ -103,7 +103,7 @@ impl Sim {
         };
         let (sleep, deadline) = (self.scheduler.me().sleep, self.scheduler.clock.after(left));
         if site.caller != 0 {
-            self.scheduler.notes_timer(deadline);
+            sleepers::notes_timer(self.scheduler, deadline);
         }
         if site.is_direct() {
             self.scheduler.sets_own_timer(deadline);

@@ -3,7 +3,7 @@
 use crate::{
     devices::{Devices, guards::FailurePlace},
     machine::frames,
-    scheduler::{Poll, Process, Wait, programs::task_id},
+    scheduler::{Poll, Process, Wait, programs::task_id, sleepers},
     turns::Sim,
     wire::{End, Fact, Kind, Limits, MILLISECOND, Switch, hook},
 };
@@ -275,7 +275,7 @@ impl Sim {
         self.scheduler.body.depth = self.scheduler.body.depth.saturating_sub(1);
         self.scheduler.history.log.is_open &= !self.devices.tasks.is_tokio_test || self.scheduler.body.depth > 0;
         if self.devices.tasks.is_tokio_test && self.scheduler.body.depth == 0 {
-            self.scheduler.notes_unstarted_tasks();
+            sleepers::notes_unstarted_tasks(self.scheduler);
             self.devices.guards.may_fail(self.scheduler, &self.devices.yields, FailurePlace::END_OF_TEST);
         }
         // A supervisor may not have had its turn yet.

@@ -13,7 +13,7 @@ use crate::{
         History,
         log::{ENTRIES_MAX, Entry},
     },
-    scheduler::{Scheduler, programs},
+    scheduler::{Scheduler, programs, sleepers},
     wire::{End, Event, Fact, Kind, Reply, ServerExchange, Totals, mix},
 };
 use offers::Offers;
@@ -53,7 +53,7 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl 
 fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     devices.tasks.judge_panics(scheduler);
     devices.hosts.judge_exits(scheduler);
-    scheduler.races_with_background_timers();
+    sleepers::races_with_background_timers(scheduler);
     let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, end, .. } = scheduler;
     io_errors.judge_at_end(*end, facts);
     log.hand_over();

@@ -10,8 +10,8 @@
 
 use super::{Blocked, Scheduler, Wait};
 use crate::{
-    history::{BODY, log::Entry, places::EXPIRY},
-    wire::{Fact, Kind, LATENESS, MILLISECOND, Relevance, Site, Switch},
+    history::{log::Entry, places::EXPIRY},
+    wire::{Fact, Kind, LATENESS, MILLISECOND, Site, Switch},
 };
 
 /// A later timer is not meant to expire.
@@ -21,7 +21,7 @@ pub(crate) const LONGEST: u64 = 3_600_000 * MILLISECOND;
 pub(crate) const ROUNDING: u64 = 2 * MILLISECOND;
 
 /// So many entries of the log are searched for an earlier step of the present turn.
-const TURN_ENTRIES_MAX: usize = 256;
+pub(super) const TURN_ENTRIES_MAX: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Late {
@@ -110,55 +110,6 @@ impl Scheduler {
             turn.take_while(|it| it.process as usize == self.current).take(TURN_ENTRIES_MAX).find(begins)
         {
             entry.too_late = beyond(left);
-        }
-    }
-
-    /// The running thread is about to sleep, or to wait with a timeout. That may last longer, even in a test that has nothing else to race.
-    pub(crate) fn begins_sleep(&mut self) {
-        self.history.log.is_open |= self.may_be_slow() && !self.facts.has(Fact::HasRuntime);
-    }
-
-    /// A sleep of the running process has ended. The step at which the process was resumed races with the clock.
-    pub(crate) fn may_oversleep(&mut self) {
-        let turn = self.history.log.entries.iter_mut().rev().take_while(|it| it.process as usize == self.current);
-        if let Some(entry) = turn.take(TURN_ENTRIES_MAX).find(|it| it.kind == Kind::Resume) {
-            entry.meet_rival(self.steps + 1);
-            if entry.site.is_direct() {
-                entry.relevance = Relevance::Baseline;
-            }
-        }
-    }
-
-    /// The running task waits until `deadline`. Unless it is the test's own function, the test may end before that.
-    pub(crate) fn notes_timer(&mut self, deadline: u64) {
-        if self.may_be_slow() && self.who() != (BODY, 0) {
-            let now = self.clock.now();
-            self.delays.background_timers.extract_if(..=now, |_| true).for_each(drop);
-            self.delays.background_timers.insert(deadline);
-        }
-    }
-
-    /// The test's function returns. A task that has not begun yet may have a timer too.
-    pub(crate) fn notes_unstarted_tasks(&mut self) {
-        if self.may_be_slow() && self.processes.iter().any(|it| it.job.is_some() && it.turns == 0) {
-            self.delays.background_timers.insert(self.clock.after(u64::from(LATENESS) * MILLISECOND - ROUNDING));
-        }
-    }
-
-    /// The execution has ended. If a background timer is due soon, each line since the clock's last jump could have come too late for it.
-    ///
-    /// The default schedule never shows what the timer's task would do, so its races with the test are unknown until the test is late once.
-    pub(crate) fn races_with_background_timers(&mut self) {
-        let now = self.clock.now();
-        let Some(deadline) = self.delays.background_timers.range(now + 1..).next() else { return };
-        let lateness = beyond(deadline - now);
-        if lateness <= LATENESS + beyond(0) && self.may_be_slow() {
-            let recent = self.history.log.entries.iter_mut().rev().take_while(|it| it.step >= self.delays.last_jump);
-            for entry in
-                recent.filter(|it| it.is_new_line && it.site.own != 0 && it.kind.is_operation() && it.too_late == 0)
-            {
-                entry.too_late = lateness.min(LATENESS);
-            }
         }
     }
 }

@@ -19,6 +19,7 @@ pub(crate) mod queue;
 mod recording;
 mod rivals;
 pub(crate) mod signals;
+pub(crate) mod sleepers;
 mod steps;
 #[cfg(test)]
 pub(crate) mod tests;

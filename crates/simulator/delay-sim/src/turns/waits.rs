@@ -4,7 +4,7 @@ use super::Sim;
 use crate::{
     history::races::Use,
     machine::frames,
-    scheduler::{Wait, lateness::Timer, signals::Interruption},
+    scheduler::{Wait, lateness::Timer, signals::Interruption, sleepers},
     wire::{Fact, Kind, SOCKETS},
 };
 
@@ -74,8 +74,8 @@ impl Sim {
     fn begin_timed_wait(&mut self, wait: &Wait, deadline: u64) -> Option<Timer> {
         let stack = frames::stack_hash()?;
         self.scheduler.facts.learn(Fact::UsesTime);
-        self.scheduler.begins_sleep();
-        self.scheduler.notes_timer(deadline);
+        sleepers::begins_sleep(self.scheduler);
+        sleepers::notes_timer(self.scheduler, deadline);
         if let Some(measurement) = self.devices.measurement() {
             measurement.add_wait(stack, deadline.saturating_sub(self.scheduler.clock.now()));
         }
@@ -136,7 +136,7 @@ impl Sim {
         }
         self.resume();
         if self.scheduler.may_be_slow() && self.scheduler.me().has_timed_out && frames::stack_hash().is_some() {
-            self.scheduler.may_oversleep();
+            sleepers::may_oversleep(self.scheduler);
         }
         // The waits of destructors belong to the end of the test.
         if is_chosen || self.devices.tasks.has_recent_panic() && frames::is_in_program() && !frames::is_in_drop() {
