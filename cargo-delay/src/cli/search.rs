@@ -9,7 +9,11 @@ use delay_formats::{
     protocol::{INCONCLUSIVE, JOBS_MAX, Overrides, Shard},
     settings::{Algorithm, Fingerprints, Reduction},
 };
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    hash::{BuildHasher as _, RandomState},
+    path::PathBuf,
+};
 
 /// The built-in explorers. Their crate holds the compiled searches, so a test compares the lists instead.
 const EXPLORERS: [&str; 5] = ["rtc", "rr", "prr", "ordered", "rtc-recv"];
@@ -45,9 +49,9 @@ pub(crate) struct SearchArgs {
     /// search tries all schedules within the limit before it samples.
     #[arg(long, value_name = "N")]
     pub(crate) max_delays: Option<u32>,
-    /// The seed of all random decisions [default: 0].
-    #[arg(long, value_name = "N")]
-    pub(crate) seed: Option<u64>,
+    /// The seed of all random decisions, or `random` for a new one, which is printed [default: 0].
+    #[arg(long, value_name = "N", value_parser = Seed::parse)]
+    pub(crate) seed: Option<Seed>,
     /// How long to search each test, such as 30s or 5m [default: 10s, plus up to 30s for the baseline].
     ///
     /// Without this flag, an unchanged test may need less than 10s, and --run-budget limits its baseline. Its random
@@ -99,7 +103,30 @@ pub(crate) struct SearchArgs {
     pub(crate) inconclusive: Option<String>,
 }
 
+/// The value of `--seed`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Seed {
+    number: u64,
+    /// The command has drawn the number, so the user does not know it yet.
+    is_drawn: bool,
+}
+
+impl Seed {
+    fn parse(text: &str) -> Result<Self, String> {
+        let is_drawn = text == "random";
+        // Each `RandomState` has keys from the operating system.
+        let number = if is_drawn { Ok(RandomState::new().hash_one(()) >> u32::BITS) } else { text.parse() };
+        number.map(|number| Self { number, is_drawn }).map_err(|_| "expected a number, or `random`".to_owned())
+    }
+}
+
 impl SearchArgs {
+    /// The line that tells the user a seed that was drawn.
+    pub(crate) fn seed_announcement(&self) -> Option<String> {
+        let seed = self.seed.filter(|seed| seed.is_drawn)?.number;
+        Some(format!("note: the seed is {seed}, so `--seed {seed}` repeats this run"))
+    }
+
     /// The settings as the protocol carries them.
     pub(crate) fn overrides(&self) -> Overrides {
         let Self { explorer, mode, reduction, max_delays, seed, budget, samples, .. } = self;
@@ -111,7 +138,7 @@ impl SearchArgs {
             mode: *mode,
             reduction: *reduction,
             max_delays: *max_delays,
-            seed: *seed,
+            seed: seed.map(|seed| seed.number),
             budget_ms: *budget,
             samples: *samples,
             max_states: *max_states,

@@ -47,10 +47,10 @@ pub(crate) struct UnchangedArgs {
     /// In a delay test, a node that crashes stays down unless you allow a restart.
     #[arg(long, value_name = "KIND=N", value_delimiter = ',', value_parser = faults::parse, help_heading = SEARCH)]
     pub(crate) faults: Vec<FaultBudget>,
-    /// The time that all tests share, after the build [default: 5m; with --budget, --samples or --race-requests, no limit].
+    /// Search the whole suite for this long, after the build.
     ///
-    /// Each test first gets up to 2m of its share for its baseline, and at least one schedule. The tests that need more divide the remaining
-    /// time.
+    /// Each test first completes its baseline. The rest of the time goes mostly to the tests that reach places which few others do. Without
+    /// this flag, the tests share about 20s beyond their first passes.
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) run_budget: Option<u64>,
     #[command(flatten)]

@@ -33,6 +33,9 @@ use delay_formats::{
 };
 use std::{io::Write as _, thread, time::Instant};
 
+const DEEPER: &str =
+    "note: this was a quick search; `--run-budget 30m --seed random` searches deeper, for example each night";
+
 /// Runs the tests that the filter admits.
 pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code, Error> {
     let filter = Filter::new(&arguments.filter)?;
@@ -44,13 +47,7 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     arguments.cargo.checks_memory =
         arguments.unchanged.checks_memory() || file.checks_memory() || TraceHeader::any_pin_checks_memory(&workspace);
     let arguments @ TestArgs { search, unchanged, runner, export, cargo, .. } = &arguments;
-    // An invalid variable is an error only for the tests that use it, and those tests report it.
-    let variable =
-        |name: &str| workspace.config.variable(name)?.into_string().ok().filter(|text| Overrides::is_valid(name, text));
-    let faults = unchanged.faults.iter().filter_map(|it| Some((it.model?.name().to_owned(), it.most))).collect();
-    let settings = &Overrides { faults, ..search.overrides() }
-        .or_variables(variable)
-        .map_err(|error| Error::Usage(error.to_string()))?;
+    let settings = &settings(arguments, &workspace)?;
     let mut export = Export::new(export, workspace.root().as_std_path())?;
     if cargo.unchanged {
         UnchangedArgs::refuse_exhaustive_options(arguments)?;
@@ -77,16 +74,18 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
     let meter = Meter::new(runner.show_progress, tests.len());
     let mut report = Report::new(&tests, skipped, terminal, meter);
     runner.partition.inspect(|_| report.set_partition());
+    say(search.seed_announcement().as_slice())?;
     report.begin()?;
     let mut saved = SavedReport::of(settings.shard, &tests);
     saved.partition = runner.partition.map(|partition| (partition, whole));
-    let (mut reach, mut findings) = (ReachTable::default(), Findings::default());
+    let (mut reach, mut findings, mut has_more_to_search) = (ReachTable::default(), Findings::default(), false);
     let result = run_plans(&plans, is_provisional, &workspace, arguments, output, |happening| {
         if let RunEvent::Ended(index, run) = &happening {
             saved.tests[*index].end(run);
             reach.add(&tests[*index].label(), run.story.reach.as_ref());
             findings.add(&tests[*index], run);
         }
+        has_more_to_search |= matches!(happening, RunEvent::Postponed(index) if is_unchanged(&tests[index]));
         export.tell(&tests, &happening)?;
         report.tell(happening)
     });
@@ -100,10 +99,21 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
         say(&[file.accept(&findings)?])?;
     }
     say(&remarks(&findings))?;
+    let is_quick = unchanged.run_budget.or(settings.budget_ms).or(settings.samples).is_none();
+    say((has_more_to_search && is_quick && !output.quiet).then(|| DEEPER.to_owned()).as_slice())?;
     if runner.reach {
         reach.write(&mut anstream::stderr(), workspace.root().as_std_path()).map_err(Error::Output)?;
     }
     Ok(if !summary.fails() && summary.run() == summary.meant { Code::Ok } else { Code::TestFailed })
+}
+
+/// The settings of the flags, and then those of the `DELAY_*` variables.
+fn settings(TestArgs { search, unchanged, .. }: &TestArgs, workspace: &Workspace) -> Result<Overrides, Error> {
+    // An invalid variable is an error only for the tests that use it, and those tests report it.
+    let variable =
+        |name: &str| workspace.config.variable(name)?.into_string().ok().filter(|text| Overrides::is_valid(name, text));
+    let faults = unchanged.faults.iter().filter_map(|it| Some((it.model?.name().to_owned(), it.most))).collect();
+    Overrides { faults, ..search.overrides() }.or_variables(variable).map_err(|error| Error::Usage(error.to_string()))
 }
 
 /// Refuses the options that no test of the run would heed.

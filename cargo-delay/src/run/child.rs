@@ -18,8 +18,10 @@ use delay_formats::protocol::{EVENTS_ENV, Progress, REQUEST_ENV};
 use std::{
     fs::{self, File},
     io::{self, Read as _},
+    mem,
     path::{Path, PathBuf},
     process::{Child, ExitStatus, Stdio},
+    thread,
     time::{Duration, Instant},
 };
 
@@ -28,6 +30,9 @@ const GRACE: Duration = Duration::from_secs(5);
 
 /// How often the events are read and the signals are checked. The end of a child is seen at once, through its output.
 pub(super) const POLL: Duration = Duration::from_millis(50);
+
+/// How often the end of a child is checked once its output is closed.
+const EXIT_POLL: Duration = Duration::from_micros(200);
 
 /// How long the output may stay open after its process has ended. A descendant of that process may still hold it.
 const LEAK: Duration = Duration::from_millis(200);
@@ -58,7 +63,7 @@ impl Files {
 /// latest progress if there were any.
 pub(super) fn execute(
     test: &Test,
-    files: &Files,
+    (files, watchdog): (&Files, &mut Watchdog),
     wish: &dyn Fn() -> Wish,
     provisional: Option<&Provisional>,
     on_news: &dyn Fn(&mut Story, Option<Progress>),
@@ -68,19 +73,23 @@ pub(super) fn execute(
     let mut events = EventFile { file: File::open(&files.events).map_err(unusable)?, pending: Vec::new() };
     let started = Instant::now();
     let failed = |error| Error::Process { program: test.binary.path.to_string(), error };
-    let (mut child, output, watchdog) = start(test, files).map_err(failed)?;
+    let (mut child, output) = start(test, files, watchdog).map_err(failed)?;
     let mut story = Story::default();
     let mut stop = Stop::default();
     let mut family = Family::of(child.id());
-    let mut is_cut_off = false;
+    let (mut is_cut_off, mut was_closed) = (false, false);
     let (status, excess) = loop {
-        output.wait(POLL);
+        // A process closes its output shortly before it has ended.
+        if output.wait(POLL) && mem::replace(&mut was_closed, true) {
+            thread::sleep(EXIT_POLL);
+        }
         let progress = events.read(&mut story).map_err(unusable)?;
         on_news(&mut story, progress);
         if let Some(status) = child.try_wait().map_err(failed)? {
             break (status, None);
         }
-        let excess = Excess::of(&story, &mut family);
+        // A look at all processes would be a large part of a short test.
+        let excess = (started.elapsed() >= POLL).then(|| Excess::of(&story, &mut family)).flatten();
         is_cut_off = stop.since.is_none()
             && story.findings.is_empty()
             && provisional.is_some_and(|it| it.postpones(started.elapsed()));
@@ -90,7 +99,6 @@ pub(super) fn execute(
         }
         stop.enact(wish(), &mut child, files).map_err(failed)?;
     };
-    drop(watchdog);
     output.wait(LEAK);
     events.read(&mut story).map_err(unusable)?;
     on_news(&mut story, None);
@@ -113,7 +121,7 @@ fn end(status: ExitStatus) -> End {
 }
 
 /// Starts the test's process, and captures its output.
-fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchdog>)> {
+fn start(test: &Test, files: &Files, watchdog: &mut Watchdog) -> io::Result<(Child, Output)> {
     let (reader, writer) = io::pipe()?;
     let mut command = test.binary.command();
     command.args(["--exact", &test.record.path, "--nocapture"]);
@@ -126,11 +134,11 @@ fn start(test: &Test, files: &Files) -> io::Result<(Child, Output, Option<Watchd
     command.env(REQUEST_ENV, &files.request).env(EVENTS_ENV, &files.events);
     command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer);
     detach(&mut command);
-    let watchdog = Watchdog::over(&mut command, &files.scratch, GRACE);
+    watchdog.watch(&mut command, &files.scratch, GRACE);
     let child = command.spawn()?;
     // The command holds our copies of the pipe's writing end. While they are open, the output never ends.
     drop(command);
-    Ok((child, Output::capture(reader), watchdog))
+    Ok((child, Output::capture(reader)))
 }
 
 /// Keeps the terminal's signals from the child. We ask it to stop by removing its request file, so that it can still report.

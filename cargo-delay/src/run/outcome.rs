@@ -7,8 +7,8 @@ use delay_formats::{
     memory::KILLED,
     numbers::grouped,
     protocol::{
-        Envelope, ErrorKind, Event, Failing, Finding, Finished, Pairs, Pin, Progress, Reach, Replayed, SetAside,
-        Summary, Terms, VERSION, Verdict, covered::Stop,
+        Envelope, ErrorKind, Event, Failing, Finding, Finished, Further, Pairs, Pin, Progress, Reach, Replayed,
+        SetAside, Summary, Terms, VERSION, Verdict, covered::Stop,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -50,6 +50,8 @@ pub(crate) struct Story {
     /// The test wants a fast build of its binary before that turn.
     pub(crate) needs_fast_build: bool,
     pub(crate) hot_crates: Vec<String>,
+    /// Set if the postponed test only wants a part of the suite's further work.
+    pub(crate) further: Option<Further>,
     /// By the title of a finding, the key that findings with the same cause share.
     pub(crate) causes: BTreeMap<String, String>,
     /// The names of the findings that `--accept-risks` writes for it.
@@ -124,7 +126,8 @@ impl Story {
             Event::Warning { text } => push_bounded(&mut self.warnings, text),
             Event::Note { text } => push_bounded(&mut self.notes, text),
             Event::Reach(reach) => self.reach = Some(reach),
-            Event::Postponed { hot_crates, needs_fast_build } => {
+            Event::Postponed { hot_crates, needs_fast_build, further } => {
+                self.further = further;
                 (self.is_postponed, self.hot_crates, self.needs_fast_build) = (true, hot_crates, needs_fast_build);
             }
             Event::Failing(failing) => self.failing = Some(failing),

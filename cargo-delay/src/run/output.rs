@@ -11,7 +11,7 @@ use std::{
         mpsc::{self, RecvTimeoutError},
     },
     thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 /// How much of a child's output is kept.
@@ -42,13 +42,9 @@ impl Output {
         Self { tail, closed }
     }
 
-    /// Waits until the output is closed, `limit` at most.
-    pub(crate) fn wait(&self, limit: Duration) {
-        let waiting = Instant::now();
-        if self.closed.recv_timeout(limit) == Err(RecvTimeoutError::Disconnected) && waiting.elapsed() < limit {
-            // A closed output is no ended process yet: do not spin until it is.
-            thread::sleep(Duration::from_millis(1));
-        }
+    /// Waits until the output is closed, `limit` at most. Returns whether it is closed.
+    pub(crate) fn wait(&self, limit: Duration) -> bool {
+        self.closed.recv_timeout(limit) == Err(RecvTimeoutError::Disconnected)
     }
 
     /// What is kept, and how much is not.

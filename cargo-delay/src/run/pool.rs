@@ -8,6 +8,7 @@ use super::{
     idle_cores,
     interrupt::{Interrupt, Wish},
     outcome::{Position, Story, TestRun},
+    watchdog::Watchdog,
 };
 use crate::{exit::error::Error, suite::discover::Test};
 use delay_formats::protocol::{Command as Request, Overrides, Progress};
@@ -130,6 +131,7 @@ fn work(
     let tell = |happening| drop(sender.send(happening));
     let is_halted =
         || control.halted.load(Ordering::Relaxed) || plan.provisional.is_some_and(Provisional::is_superseded);
+    let mut watchdog = Watchdog::default();
     while control.wish() == Wish::GoOn && !is_halted() {
         let index = next.fetch_add(1, Ordering::Relaxed);
         let Some(test) = plan.tests.get(index) else { return };
@@ -157,7 +159,7 @@ fn work(
         match request
             .save(&files.request)
             .map_err(|error| Error::File { path: files.request.clone(), error })
-            .and_then(|()| execute(test, &files, &|| control.wish(), plan.provisional, &on_news))
+            .and_then(|()| execute(test, (&files, &mut watchdog), &|| control.wish(), plan.provisional, &on_news))
         {
             Ok(run) => {
                 if plan.on_failure == OnFailure::Stop && !run.status().is_success() && !run.story.is_postponed {

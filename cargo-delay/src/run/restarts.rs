@@ -10,6 +10,7 @@ use super::{
 use crate::{exit::error::Error, suite::discover::Test};
 use delay_formats::protocol::{ErrorKind, Verdict};
 use std::{
+    collections::BTreeSet,
     mem,
     ops::ControlFlow,
     time::{Duration, Instant},
@@ -47,7 +48,7 @@ impl Restarts {
         plan: &Plan<'_>,
         mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
     ) -> Result<ControlFlow<()>, Error> {
-        let (entries, mut ended, mut has_failed) = (&mut self.entries, Vec::new(), false);
+        let (entries, mut ended, mut has_failed) = (&mut self.entries, BTreeSet::new(), false);
         let tests: Vec<Test> = entries.iter().map(|entry| entry.test.clone()).collect();
         pool::run_in(self.scratch.path(), &plan.with(&tests), |event| {
             let event = match event {
@@ -60,7 +61,7 @@ impl Restarts {
                 }
                 RunEvent::Ended(at, run) => {
                     has_failed |= !run.status().is_success();
-                    ended.push(entries[at].index);
+                    ended.insert(entries[at].index);
                     // A delay test gets its whole budget again, while an unchanged test shares one among its rounds.
                     let earlier = entries[at].postponed.take().filter(|_| tests[at].unchanged.is_some());
                     RunEvent::Ended(at, further(earlier, run))
@@ -89,8 +90,18 @@ impl Restarts {
     }
 
     /// Reports what the postponed tests have covered, when the run ends before their next turn.
-    pub(super) fn end(self, plan: &Plan<'_>, mut tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
-        for Entry { index, test, postponed, .. } in self.entries {
+    pub(super) fn end(mut self, plan: &Plan<'_>, tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<(), Error> {
+        self.end_some(plan, |_| true, tell)
+    }
+
+    /// The same for the tests that `get_no_turn`.
+    pub(super) fn end_some(
+        &mut self,
+        plan: &Plan<'_>,
+        get_no_turn: impl FnMut(&mut Entry) -> bool,
+        mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        for Entry { index, test, postponed, .. } in self.entries.extract_if(.., get_no_turn) {
             let Some(mut run) = postponed else { continue };
             if test.unchanged.is_none() {
                 // An error such as a missing expected failure may only be due to the slow build, so such a test counts as not run.

@@ -125,7 +125,9 @@ fn a_second_signal_kills() {
     interrupt.signal();
     assert!(run_all(&tests, 1, OnFailure::GoOn, &interrupt).is_empty(), "nothing starts after a signal");
     let files = Files::new(directory.path(), 0);
-    let run = execute(&tests[0], &files, &|| interrupt.wish(), None, &|_, _| {}).unwrap();
+    let run =
+        execute(&tests[0], (&files, &mut super::watchdog::Watchdog::default()), &|| interrupt.wish(), None, &|_, _| {})
+            .unwrap();
     assert_eq!(run.status(), Status::Stopped);
 }
 

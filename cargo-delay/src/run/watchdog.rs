@@ -11,39 +11,41 @@ use std::{
     time::Duration,
 };
 
-/// Watches until it is dropped.
-#[derive(Debug)]
-pub(crate) struct Watchdog(Child);
+/// Watches the tests of one worker, one after another, until it is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct Watchdog(Option<Child>);
 
 impl Watchdog {
     /// Watches the process that `test` will start. Without a shell there is no watchdog, and the test runs all the same.
     #[cfg(all(unix, not(delay_portable)))]
-    pub(crate) fn over(test: &mut Command, scratch: &Path, grace: Duration) -> Option<Self> {
+    pub(crate) fn watch(&mut self, test: &mut Command, scratch: &Path, grace: Duration) {
         use std::{os::unix::process::CommandExt as _, process::Stdio};
-        let mut shell = Command::new("/bin/sh");
-        shell.args([
-            "-c",
-            r#"read -r line; rm -rf -- "$1"; sleep "$2"; kill -s KILL -- "-$$""#,
-            "cargo-delay-watchdog",
-        ]);
-        shell.arg(scratch).arg(grace.as_secs().to_string());
-        shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
-        let shell = shell.spawn().ok()?;
-        test.process_group(shell.id().cast_signed());
-        Some(Self(shell))
+        // An earlier test may have signalled its whole process group.
+        if self.0.as_mut().is_none_or(|shell| !matches!(shell.try_wait(), Ok(None))) {
+            let mut shell = Command::new("/bin/sh");
+            shell.args([
+                "-c",
+                r#"read -r line; rm -rf -- "$1"; sleep "$2"; kill -s KILL -- "-$$""#,
+                "cargo-delay-watchdog",
+            ]);
+            shell.arg(scratch).arg(grace.as_secs().to_string());
+            self.0 =
+                shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0).spawn().ok();
+        }
+        if let Some(shell) = &self.0 {
+            test.process_group(shell.id().cast_signed());
+        }
     }
 
     /// There is none on this system.
     #[cfg(any(not(unix), delay_portable))]
-    pub(crate) fn over(_test: &mut Command, _scratch: &Path, _grace: Duration) -> Option<Self> {
-        None
-    }
+    pub(crate) fn watch(&mut self, _test: &mut Command, _scratch: &Path, _grace: Duration) {}
 }
 
 impl Drop for Watchdog {
     fn drop(&mut self) {
-        // Before the pipe closes, or it would act. Already gone is as good.
-        let _ = self.0.kill().and_then(|()| self.0.wait());
+        // The shell has to end before its pipe closes, or it would act.
+        let _ = self.0.as_mut().map(|shell| shell.kill().and_then(|()| shell.wait()));
     }
 }
 
@@ -56,11 +58,12 @@ mod tests {
     fn a_test_that_does_not_stop_is_killed_when_the_pipe_closes() {
         let scratch = tempfile::tempdir().unwrap();
         let mut test = Command::new("sleep");
-        drop(Watchdog::over(test.arg("600"), scratch.path(), Duration::ZERO));
+        Watchdog::default().watch(test.arg("600"), scratch.path(), Duration::ZERO);
         assert!(scratch.path().exists(), "a dismissed watchdog does nothing");
-        let mut watchdog = Watchdog::over(&mut test, scratch.path(), Duration::ZERO).unwrap();
+        let mut watchdog = Watchdog::default();
+        watchdog.watch(&mut test, scratch.path(), Duration::ZERO);
         let mut test = test.spawn().unwrap();
-        watchdog.0.stdin = None;
+        watchdog.0.as_mut().unwrap().stdin = None;
         assert_eq!(test.wait().unwrap().code(), None, "ended by a signal");
         assert!(!scratch.path().exists());
     }

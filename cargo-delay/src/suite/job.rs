@@ -7,7 +7,7 @@ use crate::{
         named_server::{NamedServer, ServerAddress},
     },
 };
-use delay_driver::risk::Risk;
+use delay_driver::{driver::budget::Share, risk::Risk};
 use delay_formats::{coverage::Conditions, trace::TestName};
 use delay_sim::wire::Settings;
 use serde::{Deserialize, Serialize};
@@ -129,21 +129,32 @@ pub(crate) struct Policy {
 /// The place of a test in its round.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Turn {
+    /// The test may ask for another turn.
     pub(crate) is_first_pass: bool,
-    /// What its first pass has taken of its budget.
+    /// The user has given the run its time, and wants all of that used.
+    pub(crate) is_deep: bool,
+    /// The time that its first turn has taken.
     pub(crate) spent: Duration,
-    /// True if the test's first pass has ended as a `PASS`.
-    pub(crate) has_passed: bool,
-    /// When the time of the run is up.
+    /// The schedules of its first turn if that has ended as a `PASS`, and otherwise 0.
+    pub(crate) earlier_schedules: u64,
+    /// `None` if the test searches as it would alone.
+    pub(crate) work: Option<Share>,
+    /// When the time of the round is up, and which part of the remaining time is the test's.
     pub(crate) ends: SystemTime,
-    /// Among how many tests its thread of the runner divides the rest of the time, itself included.
-    pub(crate) sharers: u32,
+    pub(crate) part: f64,
+    /// The test gets at least this much time.
+    pub(crate) least: Duration,
 }
 
 impl Turn {
     /// The test's part of what is left. What it does not use goes to those after it.
     pub(crate) fn share(&self) -> Duration {
-        self.ends.duration_since(SystemTime::now()).unwrap_or_default() / self.sharers
+        self.ends.duration_since(SystemTime::now()).unwrap_or_default().mul_f64(self.part).max(self.least)
+    }
+
+    /// Whether the test is to search for its whole share of the time.
+    pub(crate) fn fills_its_time(&self) -> bool {
+        self.is_deep && self.work.is_none()
     }
 }
 

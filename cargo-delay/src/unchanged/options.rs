@@ -5,6 +5,7 @@ use crate::{
     build::workspace::Workspace,
     cli::{Flavor, RiskName, ServerArgs, TestArgs, Time, UnchangedArgs, named_server::NamedServer},
     exit::error::Error,
+    run::rounds::RunBudget,
     suite::{
         discover::Test,
         job::{Job, Policy},
@@ -14,8 +15,6 @@ use delay_driver::risk::Risk;
 use delay_formats::settings::Algorithm;
 use delay_sim::wire::{Explorer, Fault, Settings, Switch};
 use std::time::Duration;
-
-const RUN_BUDGET: Duration = Duration::from_mins(5);
 
 impl ServerArgs {
     /// Gives each unchanged test its servers, from the flags and the settings file, and its disposable paths.
@@ -46,12 +45,16 @@ impl ServerArgs {
 }
 
 impl UnchangedArgs {
-    /// The time that the tests of a run share. `is_bounded` says that the user has given each test its length.
-    pub(crate) fn shared_budget(&self, tests: &[Test], is_bounded: bool) -> Option<Duration> {
+    /// What the tests of a run share. `is_bounded` says that the user has given each test its length.
+    pub(crate) fn shared_budget(&self, tests: &[Test], is_bounded: bool) -> RunBudget {
         // Each race of requests brings its own time.
         let races = |job: &Job| job.policy.settings.has(Switch::RaceRequests);
         let is_bounded = is_bounded || tests.iter().filter_map(|test| test.unchanged.as_ref()).any(races);
-        self.run_budget.map(Duration::from_millis).or((!is_bounded).then_some(RUN_BUDGET))
+        match self.run_budget {
+            Some(milliseconds) => RunBudget::Deep(Duration::from_millis(milliseconds)),
+            None if is_bounded => RunBudget::None,
+            None => RunBudget::Default,
+        }
     }
 
     /// `entries` are those of the settings file that match the test. The first that has a key counts, and a flag wins over all.

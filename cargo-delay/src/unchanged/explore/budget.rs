@@ -41,7 +41,13 @@ pub(super) fn resolve(flags: &Overrides, job: &Job) -> Result<(Budget, Terms), C
     let process_memory = limits.process_memory();
     // Each test has a seed of its own, or two tests would draw the same names for their files.
     let test_name = mix_bytes(0, format!("{} {}", job.binary_id, job.path));
+    let earlier_schedules = job.turn.map_or(0, |turn| turn.earlier_schedules);
+    // A further turn has another seed, so that it repeats no schedule of the first.
+    let seed = mix(test_name, settings.seed.unwrap_or(0));
+    let seed = if earlier_schedules > 0 { mix(seed, 1) } else { seed };
     let mut budget = Budget {
+        earlier_schedules,
+        is_deep: job.turn.is_some_and(|turn| turn.is_deep),
         time: settings.budget_ms.or(job.policy.budget_ms).map(Duration::from_millis),
         run_share: job.turn.map_or(Duration::MAX, |turn| turn.share()),
         spent: job.turn.map_or(Duration::ZERO, |turn| turn.spent),
@@ -49,11 +55,16 @@ pub(super) fn resolve(flags: &Overrides, job: &Job) -> Result<(Budget, Terms), C
         samples: settings.samples.or(job.policy.samples),
         max_delays: settings.max_delays,
         memory: process_memory.min(limits.test_memory()),
-        seed: mix(test_name, settings.seed.unwrap_or(0)) >> (u64::BITS - SEED_BITS),
+        seed: seed >> (u64::BITS - SEED_BITS),
         shard: settings.shard.unwrap_or_default(),
         explorer: settings.explorer.as_deref().map(explorer).transpose()?,
         ..Budget::default()
     };
+    if let Some(turn) = job.turn.filter(|_| budget.is_default()) {
+        // A search that is cut short could not tell whether a known finding is gone.
+        budget.share = turn.work.filter(|_| !job.policy.expects_failure && flags.accepted_findings.is_empty());
+        budget.time = turn.fills_its_time().then(|| turn.spent + turn.share());
+    }
     if let Some(steps) = settings.max_steps {
         budget.limit_steps(steps);
     }

@@ -39,7 +39,7 @@ impl Session {
     /// Asks the runner to start the test again in a later round, after any build that it needs.
     pub(super) fn postpone(&self, need: &Need) {
         let hot_crates = if let Need::OptimisedCrates(crates) = need { crates.clone() } else { Vec::new() };
-        self.emitter.send(Event::Postponed { hot_crates, needs_fast_build: *need == Need::FastBuild });
+        self.emitter.send(Event::Postponed { hot_crates, needs_fast_build: *need == Need::FastBuild, further: None });
     }
 
     /// What the report of a finding says about the granted needs.

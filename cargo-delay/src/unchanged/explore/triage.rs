@@ -21,6 +21,12 @@ use std::{mem, rc::Rc, time::Duration};
 const SAMPLES: u64 = 100;
 const SAMPLES_IF_ENDLESS: u64 = 4;
 
+/// Before the test runs outside the simulator, it gets the samples that fit into this much work, which takes about a quarter of a second.
+const FIRST_SAMPLES_WORK: u64 = 500_000;
+const FIRST_SAMPLES_MIN: u64 = 4;
+
+const OTHERS_PASS: &str = "found in the first schedule; others pass";
+
 /// The plain run of a test that is not stuck gets this long, and also time for the sleeps that the simulator has seen, up to [`SLEEPS_MAX`].
 const PLAIN_TIME: Duration = Duration::from_mins(1);
 const SLEEPS_MAX: Duration = Duration::from_mins(5);
@@ -129,6 +135,14 @@ impl Session {
         self.minimise_and_fail(default, failure, origin)
     }
 
+    /// Whether one of so many `samples` passes, although the `default` schedule has ended as `first`.
+    fn has_passing_schedule(&mut self, default: &Schedule, first: &Execution, samples: u64) -> Result<bool, Halt> {
+        let samples = if first.end == End::Cut { samples.min(SAMPLES_IF_ENDLESS) } else { samples };
+        let (sampler, time) =
+            (Sampler::new(default.settings.clone(), &self.driver.budget), self.driver.time_for(Work::Triage));
+        Ok(find_execution(&mut self.driver, sampler, samples, time, Execution::passes)?.found.is_some())
+    }
+
     pub(super) fn triage(&mut self, default: &Schedule, first: &Execution) -> Result<Ended, Halt> {
         if let Some(ended) = self.refused() {
             return Ok(ended);
@@ -146,11 +160,10 @@ impl Session {
         let shorter = self.stuck_sooner(default, first)?;
         let first = shorter.as_deref().unwrap_or(first);
         let is_finding = first.failure().is_some();
-        let samples = if first.end == End::Cut { SAMPLES_IF_ENDLESS } else { SAMPLES };
-        let (sampler, time) =
-            (Sampler::new(default.settings.clone(), &self.driver.budget), self.driver.time_for(Work::Triage));
-        if is_finding && find_execution(&mut self.driver, sampler, samples, time, Execution::passes)?.found.is_some() {
-            return self.minimise_and_fail(default, first, "found in the first schedule; others pass");
+        // If the test fails outside the simulator too, a passing schedule would not change the result. So a longer search can wait.
+        let samples = (FIRST_SAMPLES_WORK / first.price()).clamp(FIRST_SAMPLES_MIN, SAMPLES);
+        if is_finding && self.has_passing_schedule(default, first, samples)? {
+            return self.minimise_and_fail(default, first, OTHERS_PASS);
         }
         match &first.outcome {
             // A plain run would fail for the taken port, which is no fault of the test.
@@ -165,9 +178,12 @@ impl Session {
             }
             _ => {}
         }
-        if let Some(ended) = self.refused() {
-            return Ok(ended);
-        }
+        self.refused().map_or_else(|| self.compare_with_plain_run(default, first, samples), Ok)
+    }
+
+    /// The result of a test whose `default` schedule has ended as `first`, and which has not passed in so many `samples`.
+    fn compare_with_plain_run(&mut self, default: &Schedule, first: &Execution, samples: u64) -> Result<Ended, Halt> {
+        let is_finding = first.failure().is_some();
         // What the plain run leaves on a server or in a disposable path could make a later schedule fail in another way.
         let is_quick = is_finding && !is_stuck(first);
         let confirmed = if is_quick { confirm(&mut self.driver, default, first, "")?.ok() } else { None };
@@ -184,7 +200,15 @@ impl Session {
         }
         let hangs_too = matches!(plain, Plain::GoesOn(_)) && !self.driver.runner.is_interrupted() && is_stuck(first);
         let fails_too = *plain == Plain::Fails || hangs_too;
-        if fails_too && let Some(doubt) = self.doubt_about_failure(default, first, &run)? {
+        let doubt = fails_too.then(|| self.doubt_about_failure(default, first, &run)).transpose()?.flatten();
+        if is_finding
+            && (!fails_too || doubt.is_some())
+            && samples < SAMPLES
+            && self.has_passing_schedule(default, first, SAMPLES)?
+        {
+            return self.minimise_and_fail(default, first, OTHERS_PASS);
+        }
+        if let Some(doubt) = doubt {
             return Ok(self.not_explored(&doubt));
         }
         let why = match (&first.outcome, first.value(Fact::Unreachable)) {

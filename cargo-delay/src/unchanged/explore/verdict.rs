@@ -32,8 +32,8 @@ fn start_date() -> u64 {
 impl Session {
     /// Runs the default schedule, the test's pins, and then the searches.
     pub(super) fn test(&mut self) -> Result<Ended, Halt> {
-        // The second pass begins anew, so it would get no further than the first.
-        if self.job.turn.is_some_and(|turn| turn.has_passed && turn.share() <= turn.spent) {
+        // A further turn begins with a first pass of its own, and would get no further than that.
+        if self.job.turn.is_some_and(|turn| turn.earlier_schedules > 0 && turn.share() <= turn.spent) {
             return Ok(self.not_explored(&Need::MoreTime.row().note.unwrap_or_default()));
         }
         let settings = self.requested_settings();
@@ -179,6 +179,8 @@ impl Session {
     fn conclude(&mut self, mut survey: Survey) -> Result<Ended, Halt> {
         if survey.is_postponed {
             self.postpone(&Need::MoreTime);
+        } else if let further @ Some(_) = survey.further.take() {
+            self.emitter.send(Event::Postponed { hot_crates: Vec::new(), needs_fast_build: false, further });
         }
         let policy = &self.job.policy;
         let wants_checks = policy.settings.checks_memory();

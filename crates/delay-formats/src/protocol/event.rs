@@ -65,6 +65,8 @@ pub enum Event {
         hot_crates: Vec<String>,
         /// The test wants a fast build of its binary for its random incidents.
         needs_fast_build: bool,
+        /// Set if the test has finished its first pass, and only wants to search further.
+        further: Option<Further>,
     },
     /// A random incident has failed, and is now being minimised.
     Failing(Failing),
@@ -99,6 +101,17 @@ pub enum Event {
     Pairs(Pairs),
     /// The test ended; always the last.
     Finished(Finished),
+}
+
+/// What the runner needs to know to divide further work among the unchanged tests of a suite.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Further {
+    /// A hash of each place at which the test races, with the weight of that place.
+    pub places: Vec<(u64, u32)>,
+    /// The work of the first pass.
+    pub work: u64,
+    /// The number of its schedules.
+    pub schedules: u64,
 }
 
 /// A failure that is not minimised yet. It may turn out to be a risk, or not to repeat.

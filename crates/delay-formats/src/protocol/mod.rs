@@ -61,7 +61,7 @@ pub use crate::{
 };
 pub use emit::Emitter;
 pub use event::{
-    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, Failing, Finding, Finished, Pairs, Progress, ReplayOutcome,
+    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, Failing, Finding, Finished, Further, Pairs, Progress, ReplayOutcome,
     Replayed, SetAside, Started, Terms, Verdict,
 };
 pub use pin::{Pin, PinState};

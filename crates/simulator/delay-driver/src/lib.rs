@@ -6,6 +6,7 @@
 //! Start with [`phases`]. Each module uses only those below it in this list:
 //! - [`result`] words the `PASS` or `OPEN` of a test without a failure.
 //! - [`phases`] runs all searches of a test: with random incidents, as it is written, and then under each harsher condition.
+//! - [`suite`] divides further work among the tests of a run.
 //! - [`races`] makes scenarios of the calls that a test only runs one after another.
 //! - [`pins`] replays a saved schedule, and searches around it after an edit.
 //! - `judge` decides whether a failed execution counts, and names its finding.
@@ -27,6 +28,7 @@ pub mod races;
 pub mod result;
 pub mod risk;
 pub mod search;
+pub mod suite;
 pub mod survey;
 
 #[cfg(test)]

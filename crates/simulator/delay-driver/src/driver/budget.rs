@@ -2,6 +2,7 @@
 
 use delay_formats::protocol::Shard;
 use delay_sim::wire::{Explorer, Limits, Pace, mix};
+use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
 
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
@@ -32,6 +33,15 @@ const LATER_STEPS_MIN: u32 = 5_000_000;
 /// The simulator counts steps in 32 bits, and goes on for a while after the limit.
 const STEPS_MAX: u64 = 1 << 31;
 
+/// What a test may do beyond its baselines as one of a suite (`suite.rs`), counted by the prices of its executions.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Share {
+    /// The first pass of each search ends after this much work.
+    pub first_pass: u64,
+    /// The work of all second passes.
+    pub further: u64,
+}
+
 /// The limits and the seed of one test.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
@@ -50,6 +60,12 @@ pub struct Budget {
     pub reserved: Duration,
     /// The run gives every test a short first pass. A test with more to do may then ask for another turn.
     pub is_first_pass: bool,
+    /// The user wants the run to use all its time, so a test asks for another turn unless it has no schedule left.
+    pub is_deep: bool,
+    /// `None` if the test searches as it would alone.
+    pub share: Option<Share>,
+    /// The schedules of an earlier turn, which has completed the baselines with another seed. This is 0 in a test's first turn.
+    pub earlier_schedules: u64,
     /// The test has no fast build, and may stop to ask for one.
     pub may_ask_for_fast_build: bool,
     /// The number of schedules that the user has asked for, in each search.
@@ -82,6 +98,9 @@ impl Default for Budget {
             is_cluster: false,
             reserved: Duration::ZERO,
             is_first_pass: false,
+            is_deep: false,
+            share: None,
+            earlier_schedules: 0,
             may_ask_for_fast_build: false,
             samples: None,
             max_delays: None,
@@ -151,7 +170,7 @@ impl Budget {
     }
 
     /// Whether the user has left the length open. The search then ends once it has used its allowance (`search/allowance.rs`).
-    pub(crate) fn is_default(&self) -> bool {
+    pub fn is_default(&self) -> bool {
         self.time.is_none() && self.samples.is_none()
     }
 

@@ -105,6 +105,8 @@ pub struct Divergence(pub Option<Box<[Event; 2]>>);
 #[derive(Debug)]
 pub struct Driver<R: ?Sized = dyn Runner> {
     pub budget: Budget,
+    /// The [price](Execution::price) of all executions so far.
+    pub(crate) work: u64,
     /// The first execution that passed. Its size and its panics are what is normal for the test.
     pub passing: Option<Rc<Execution>>,
     /// Set once a passing schedule has done something else when it was run again.
@@ -151,6 +153,7 @@ impl<R: Runner> Driver<R> {
         Self {
             runner,
             budget,
+            work: 0,
             passing: None,
             divergence: None,
             outside: Outside::default(),
@@ -208,6 +211,7 @@ impl Driver {
         {
             execution = run(Limits { watched, ..limits })?;
         }
+        self.work += execution.price();
         execution.time = self.runner.elapsed().saturating_sub(start);
         name_requests(&mut execution, &schedule.settings, &mut |word| self.runner.is_constant(word));
         self.accepted.remove_panics(&mut execution);

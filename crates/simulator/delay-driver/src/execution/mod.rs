@@ -36,6 +36,9 @@ const ENDLESS_FACTOR_WITHOUT_TIMER: u32 = 100;
 /// A timeout that expires within twice the time of a passing execution, plus this much, is too short and shows no hang.
 const GUARD_SLACK: u64 = 10 * MILLISECOND;
 
+/// The cost of a schedule apart from its steps, such as the start of libtest, counted in steps.
+const WORK_PER_PROCESS: u64 = 4_000;
+
 const MESSAGE_LINES_MAX: usize = 20;
 
 /// The bits of a status from `waitpid` that hold the fatal signal.
@@ -180,10 +183,9 @@ impl Execution {
         self.has(Fact::HasOrders) || self.has(Fact::Selects)
     }
 
-    /// Whether another seed may give the program other hash orders or random numbers. A runtime draws the keys of its thread's hash maps
-    /// before the program can, so those may be in use too.
+    /// Whether another seed may give the program other hash orders or random numbers.
     pub(crate) fn depends_on_seed(&self) -> bool {
-        [Fact::DrawsHashKeys, Fact::HasRuntime, Fact::Draws, Fact::ReadsClock].into_iter().any(|fact| self.has(fact))
+        [Fact::DrawsHashKeys, Fact::Draws, Fact::ReadsClock].into_iter().any(|fact| self.has(fact))
     }
 
     /// The number of processors that the program has seen, unless that is the usual one.
@@ -249,6 +251,16 @@ impl Execution {
     /// What its servers and child processes have cost, in steps.
     pub fn outside_work(&self) -> u64 {
         self.value(Fact::OutsideWork).unwrap_or(0)
+    }
+
+    /// The work of the execution, counted in steps. Unlike time, work is the same on every machine.
+    pub(crate) fn work(&self) -> u64 {
+        WORK_PER_PROCESS + u64::from(self.totals.steps) + self.outside_work()
+    }
+
+    /// Its work together with that of its simulated programs and its calls on files. A suite pays this for the execution.
+    pub fn price(&self) -> u64 {
+        self.work() + self.value(Fact::KernelWork).unwrap_or(0)
     }
 
     pub fn virtual_time(&self) -> Duration {

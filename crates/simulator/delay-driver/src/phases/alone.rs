@@ -44,7 +44,7 @@ pub fn first_failure(driver: &mut Driver, survey: &Survey, name: &str) -> Result
         let limits = Limits { is_proving: sampler.needs_branches(), ..driver.budget.limits(Duration::MAX) };
         let execution = driver.run(&schedule, limits)?;
         spent.schedules += 1;
-        spent.work += allowance::work(&execution);
+        spent.work += execution.work();
         if driver.is_new_failure(&schedule, &execution)? {
             return Ok(Some(spent.schedules));
         }
@@ -64,7 +64,7 @@ fn first_failing_incident(driver: &mut Driver, survey: &Survey) -> Result<Option
         spent.schedules += 1;
         let schedule = incidents.sample(&driver.budget, spent.schedules);
         let execution = driver.run_to_end(&schedule)?;
-        spent.work += allowance::work(&execution);
+        spent.work += execution.work();
         if driver.is_new_failure(&schedule, &execution)? {
             return Ok(Some(spent.schedules));
         }

@@ -10,7 +10,7 @@ use crate::{
     need::Need,
     risk::Risk,
     search::{
-        Pass, allowance,
+        Pass,
         random_incidents::{Incidents, applies, is_cluster},
     },
     survey::{Stop, Survey},
@@ -28,7 +28,7 @@ const FAST_BUILD_TIME_MIN: Duration = Duration::from_secs(10);
 
 /// Searches random incidents. With a budget that the user has set, they run both before and after the baseline.
 pub(crate) fn explore(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
-    let is_over = driver.budget.is_default() && pass == Pass::Second || survey.has_outage_risk();
+    let is_over = driver.budget.is_default() && pass != Pass::First || survey.has_outage_risk();
     if !applies(&survey.first) || driver.budget.max_delays == Some(0) {
         return Ok(());
     }
@@ -74,7 +74,7 @@ fn search(incidents: &mut Incidents, driver: &mut Driver, survey: &mut Survey, t
             break;
         }
         incidents.samples += 1;
-        incidents.work += allowance::work(&execution);
+        incidents.work += execution.work();
         driver.faults.add(&execution);
         if driver.is_new_failure(&requested, &execution)? {
             let origin = format!("found after {}", count(incidents.samples, "random incident"));

@@ -18,11 +18,9 @@ use crate::{
     races,
     risk::{Risk, Search},
     search::{
-        Pass, Searched,
-        allowance::{self, Allowance},
-        find_execution, find_failure,
-        strategies::Sampler,
+        Pass, Searched, allowance::Allowance, find_execution, find_failure, random_incidents, strategies::Sampler,
     },
+    suite,
     survey::{MultiThread, Stop, Survey},
 };
 use delay_sim::wire::{Fact, Schedule, Settings, Switch};
@@ -31,8 +29,8 @@ use std::{mem, time::Duration};
 /// If this many schedules fail on several threads and none passes, the test is taken to depend on its flavor.
 const FLAVOR_SCHEDULES: u64 = 32;
 
-/// A postponed test begins anew. So it is postponed only if its baselines have taken less than this.
-const REPEATED_TIME_MAX: Duration = Duration::from_secs(2);
+/// In a suite, the searches of a test take this many turns, so that those which end early leave their work to the others.
+const FURTHER_TURNS: u64 = 16;
 
 /// What a phase is given.
 #[derive(Clone, Copy)]
@@ -47,14 +45,49 @@ type Phase = fn(&mut Driver, &mut Survey, Turn) -> Result<(), Stop>;
 /// Runs all phases, and adds their results to `survey`.
 pub fn explore(driver: &mut Driver, survey: &mut Survey) -> Result<(), Stop> {
     survey.check_surroundings(driver)?;
+    // The user has written these tests for a search.
+    let has_own_time = random_incidents::applies(&survey.first) || races::applies(survey);
+    driver.budget.share.take_if(|_| has_own_time);
     run_phases(driver, survey, Pass::First)?;
     races::explore(driver, survey)?;
-    survey.is_postponed = !races::applies(survey) && should_postpone(driver, survey);
+    driver.budget.share.take_if(|_| !driver.conditions.have_all_held());
+    let may_wait = driver.budget.is_first_pass && survey.risks.is_empty() && !driver.has_known_failures();
+    survey.is_postponed =
+        may_wait && !races::applies(survey) && !survey.has_baseline() && driver.budget.is_limited_by_run();
     if survey.is_postponed || driver.runner.is_interrupted() {
-        Ok(())
-    } else {
-        run_phases(driver, survey, Pass::Second)
+        return Ok(());
     }
+    match driver.budget.share {
+        None => run_phases(driver, survey, Pass::Second)?,
+        Some(_) if may_wait && survey.has_baseline() => {}
+        Some(share) => return search_further(driver, survey, share.further),
+    }
+    let may_go_on = may_wait && survey.risks.is_empty() && driver.budget.is_default();
+    if may_go_on && wants_more(driver, survey) {
+        survey.further = Some(suite::request(driver, survey));
+    }
+    Ok(())
+}
+
+/// Whether another turn of the test would have something to search.
+fn wants_more(driver: &Driver, survey: &Survey) -> bool {
+    let has_skipped_lateness = survey.late.is_empty() && survey.lateness_settings().is_some();
+    if driver.budget.is_deep {
+        has_skipped_lateness || survey.incidents.is_some() || survey.searches().any(|it| !it.sampler.is_exhausted())
+    } else {
+        driver.budget.share.is_some() && (has_skipped_lateness || survey.searches().any(|it| it.is_unfinished))
+    }
+}
+
+/// Lets the searches take turns until they have done about this much `work` together.
+fn search_further(driver: &mut Driver, survey: &mut Survey, work: u64) -> Result<(), Stop> {
+    let end = driver.work + work;
+    for turn in 1..=FURTHER_TURNS {
+        if driver.work < end && !driver.runner.is_interrupted() {
+            run_phases(driver, survey, Pass::UpTo(work / FURTHER_TURNS * turn))?;
+        }
+    }
+    Ok(())
 }
 
 /// Judges a `schedule` that has failed outside the phases as if they had found it. So its failure does not count if it needs a risk
@@ -75,16 +108,6 @@ pub fn adopt(driver: &mut Driver, survey: &mut Survey, schedule: &Schedule, orig
     }
     let searched = survey.without_known_risks(&survey.requested);
     if finding.risks.iter().all(|risk| risk.is_allowed_by(&searched)) { survey.keep(driver, finding) } else { Ok(()) }
-}
-
-/// Whether the other tests of the run should have their first passes before this one goes on.
-fn should_postpone(driver: &Driver, survey: &Survey) -> bool {
-    let has_more = survey.searches().any(|searched| searched.is_unfinished)
-        || survey.late.is_empty() && survey.lateness_settings().is_some();
-    let is_cheap = driver.runner.elapsed() < REPEATED_TIME_MAX && survey.searches().all(|it| it.sampler.is_quick());
-    let needs_more_time = !survey.has_baseline() && driver.budget.is_limited_by_run();
-    let has_findings = !survey.risks.is_empty() || driver.has_known_failures();
-    driver.budget.is_first_pass && !has_findings && has_more && (is_cheap || needs_more_time)
 }
 
 fn run_phases(driver: &mut Driver, survey: &mut Survey, pass: Pass) -> Result<(), Stop> {
@@ -210,8 +233,8 @@ fn with_a_late_task(driver: &mut Driver, survey: &mut Survey, turn: Turn) -> Res
     // The timers of dependencies are not part of the baseline.
     let can_afford = || {
         let allowance = Allowance::new(&survey.first, &requested, true).work / u64::from(SIDE_SEARCH_SHARE);
-        let is_allowed = allowance > 2 * allowance::work(&survey.first) || !driver.budget.is_default();
-        turn.pass == Pass::Second && is_allowed && !driver.time_left().is_zero()
+        let is_allowed = allowance > 2 * survey.first.work() || !driver.budget.is_default();
+        turn.pass != Pass::First && is_allowed && !driver.time_left().is_zero()
     };
     if !survey.first.has(Fact::HasOwnTimer) && !can_afford() {
         return Ok(());

@@ -211,7 +211,7 @@ impl Search<'_> {
         let execution = self.driver.run(schedule, Limits { is_narrated, is_proving, ..limits })?;
         // Events cost about as much as a further execution, as does each serial order of a race.
         let executions = 1 + u64::from(is_narrated) + self.driver.oracle.serial_schedules - serial;
-        self.work += executions * allowance::work(&execution);
+        self.work += executions * execution.work();
         Ok(execution)
     }
 

@@ -229,7 +229,7 @@ impl Account<'_> {
         let is_sampled =
             survey.as_written.is_some() && survey.seed_search().is_none() || survey.multi_thread_search().is_some();
         let is_punctual = !requested.has(Switch::RealTime) && !requested.has_lateness();
-        let follows_clock = survey.searches().any(|it| it.is_unfinished || it.sampler.has_followed_clock());
+        let follows_clock = survey.searches().any(|it| it.is_out_of_time || it.sampler.has_followed_clock());
         row.add(Detail, (follows_clock && self.driver.budget.samples.is_none()).then_some(FOLLOWS_CLOCK));
         row.add(Detail, is_sampled.then_some(SAMPLED));
         row.add(Detail, (is_sampled && is_punctual).then_some("timers fired only when all tasks waited (see --time)"));
@@ -331,7 +331,7 @@ impl Account<'_> {
     ) {
         // A schedule without a verdict matters only where its failure would have failed the run.
         let can_fail_the_run = risks.is_empty() || risks.iter().any(|risk| self.survey.is_denied(*risk));
-        let needs_baseline = !self.has_partial_baseline();
+        let needs_baseline = !self.has_partial_baseline() && self.driver.budget.earlier_schedules == 0;
         for Searched { sampler, unknown, .. } in searches {
             let missing = missing_baseline(sampler.coverage(), needs_baseline);
             let missing = missing.map(|missing| format!("{condition}{missing}{}", self.baseline_remedy()));

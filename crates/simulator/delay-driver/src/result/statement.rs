@@ -111,10 +111,8 @@ fn schedules(survey: &Survey) -> u64 {
 }
 
 /// The number of all schedules, with the incidents and the first claim about races.
-fn work(account @ Account { survey, .. }: Account<'_>) -> String {
-    // Without any search, the default schedule has still run.
-    let on_other_machines: u64 = survey.processors.iter().map(Searched::schedules).sum();
-    let all = count(schedules(survey).max(1) + on_other_machines + survey.races.schedules, "schedule");
+fn work(account @ Account { survey, driver }: Account<'_>) -> String {
+    let all = count(driver.budget.earlier_schedules + survey.schedules(), "schedule");
     let only = if account.has_few_incidents() { "only " } else { "" };
     let total = match &survey.incidents {
         Some(it) => format!("{only}{} among {all}", count(it.samples, "incident")),
@@ -142,7 +140,12 @@ fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<Strin
     let coverages = || survey.searches().map(|searched| searched.sampler.coverage());
     match bounds.min() {
         _ if let Some(seeds) = survey.seed_search().filter(|_| survey.multi_thread_search().is_none()) => {
-            clauses.push(count(seeds.schedules(), "seed"));
+            let earlier = if survey.searches().count() == 1 && survey.processors.is_empty() {
+                driver.budget.earlier_schedules
+            } else {
+                0
+            };
+            clauses.push(count(earlier + seeds.schedules(), "seed"));
         }
         _ if schedules(survey) == 0 && survey.first.has(Fact::HasChildren) => {}
         _ if schedules(survey) == 0 => clauses.push("there is no other order to try".to_owned()),

@@ -8,11 +8,8 @@ use crate::execution::Execution;
 use delay_sim::wire::{Fact, Relevance, Settings};
 use std::time::Duration;
 
-/// The cost of a schedule apart from its steps, such as the start of libtest, counted in steps.
-const WORK_PER_PROCESS: u64 = 4_000;
-
 /// About how many steps the simulator takes in a second.
-const WORK_PER_SECOND: u64 = 2_000_000;
+pub(crate) const WORK_PER_SECOND: u64 = 2_000_000;
 
 /// Counted work misses what a test computes between its steps. So real time decides if it is this many times the expected time.
 const SLOWNESS_FACTOR: u64 = 4;
@@ -38,11 +35,6 @@ fn work_in(time: Duration) -> u64 {
     time.as_micros() as u64 * (WORK_PER_SECOND / 1_000_000) / SLOWNESS_FACTOR
 }
 
-/// The work of an execution. Unlike time, work is the same on every machine.
-pub(crate) fn work(execution: &Execution) -> u64 {
-    WORK_PER_PROCESS + u64::from(execution.totals.steps) + execution.outside_work()
-}
-
 /// What one search may spend, judging by its first execution.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Allowance {
@@ -60,7 +52,7 @@ impl Allowance {
 
     /// A search whose length the user has set gets the full allowance, and its order does not depend on the machine.
     pub(crate) fn new(first: &Execution, settings: &Settings, is_default: bool) -> Self {
-        let counted = work(first);
+        let counted = first.work();
         if !is_default {
             return Self { is_quick: counted <= QUICK_WORK, ..Self::FULL };
         }

@@ -21,7 +21,7 @@ use crate::{
     search::strategies::Sampler,
 };
 use delay_formats::numbers::count;
-use delay_sim::wire::{End, Fact, Limits, Schedule, Settings};
+use delay_sim::wire::{End, Fact, Limits, Schedule, Settings, Switch};
 use std::{collections::BTreeSet, rc::Rc, time::Duration};
 
 /// One in this many schedules runs twice, to notice a nondeterministic test. The second schedule is the first of those.
@@ -45,6 +45,23 @@ pub(crate) enum Pass {
     First,
     /// The search uses its allowance, or the budget that the user has set.
     Second,
+    /// The same in a suite, until the search has done this much work. A side search does half as much.
+    UpTo(u64),
+}
+
+impl Pass {
+    /// The work after which a search under these `settings` takes no more samples in this pass.
+    fn work_max(self, budget: &Budget, settings: &Settings) -> u64 {
+        let is_side_search = settings.has_lateness()
+            || settings.has(Switch::Yields)
+            || settings.processors() != Settings::USUAL_PROCESSORS;
+        match self {
+            Self::First => budget.share.map_or(u64::MAX, |share| share.first_pass),
+            Self::Second => u64::MAX,
+            Self::UpTo(work) if is_side_search => work / 2,
+            Self::UpTo(work) => work,
+        }
+    }
 }
 
 /// One search, as far as it has got.
@@ -61,8 +78,13 @@ pub struct Searched {
     pub(crate) checked_accesses: u64,
     /// The place of the assembly at which those checks have stopped in some execution.
     pub(crate) assembly: Option<String>,
+    /// The search has stopped because its time was up.
+    pub(crate) is_out_of_time: bool,
     /// The real time of its schedules.
     time: Duration,
+    /// The price of its executions, and the price after which it only completes its baseline.
+    work: u64,
+    work_max: u64,
 }
 
 impl Searched {
@@ -74,7 +96,10 @@ impl Searched {
             is_unfinished: false,
             checked_accesses: 0,
             assembly: None,
+            is_out_of_time: false,
             time: Duration::ZERO,
+            work: 0,
+            work_max: u64::MAX,
         }
     }
 
@@ -90,6 +115,10 @@ impl Searched {
 
     pub(crate) fn schedules(&self) -> u64 {
         self.sampler.coverage().schedules
+    }
+
+    fn has_used_its_work(&self) -> bool {
+        self.work >= self.work_max && self.schedules() > 0
     }
 
     /// Whether so many `executions` of the usual length fit into the time that is `left`.
@@ -138,16 +167,18 @@ pub(crate) fn find_failure(
                 || budget.is_default() && sampler.has_done_enough() && driver.conditions.have_all_held()
         }
     };
-    let stops = |driver: &Driver, Searched { sampler, time, .. }: &Searched| {
-        let has_first_pass =
-            sampler.coverage().has_baseline() && (sampler.is_first_pass_done() || *time > FIRST_PASS_TIME_MAX);
-        is_done(driver, sampler) || pass == Pass::First && has_first_pass
+    let stops = |driver: &Driver, it @ Searched { sampler, time, .. }: &Searched| {
+        let has_first_pass = pass == Pass::First && (sampler.is_first_pass_done() || *time > FIRST_PASS_TIME_MAX);
+        is_done(driver, sampler) || sampler.coverage().has_baseline() && (has_first_pass || it.has_used_its_work())
     };
+    searched.work_max = pass.work_max(&budget, searched.sampler.settings());
     let has_time = searched.schedules() == 0 || searched.has_time_for(time, 1) || searched.may_overrun(driver);
-    if searched.is_unfinished && has_time {
+    let has_work = !searched.has_used_its_work() || !searched.sampler.coverage().has_baseline();
+    if searched.is_unfinished && has_time && has_work {
         search(driver, &mut searched, time, Overtime::ForBaseline, Driver::is_new_failure, stops)?;
         searched.is_unfinished = searched.found.is_none() && !is_done(driver, &searched.sampler);
     }
+    searched.is_out_of_time = searched.is_unfinished && !stops(driver, &searched);
     Ok(searched)
 }
 
@@ -161,10 +192,11 @@ pub(crate) fn sample_for_failure(
 ) -> Result<Searched, Halt> {
     let budget = driver.budget;
     let stops = |_: &Driver, it @ Searched { sampler, .. }: &Searched| match budget.samples {
-        _ if pass == Pass::First => true,
+        _ if pass == Pass::First || it.has_used_its_work() => true,
         Some(samples) => it.schedules() >= samples,
         None => sampler.is_exhausted() || budget.is_default() && sampler.is_first_pass_done(),
     };
+    searched.work_max = pass.work_max(&budget, searched.sampler.settings());
     if searched.schedules() == 0 || !stops(driver, &searched) && searched.has_time_for(time, 1) {
         search(driver, &mut searched, time, Overtime::Refused, Driver::is_new_failure, stops)?;
     }
@@ -248,10 +280,17 @@ fn search(
             searched.unknown.insert(why.clone());
         }
         searched.time += took.max(execution.time);
+        searched.work += execution.price();
+        if searched.has_used_its_work() {
+            searched.sampler.finish_baseline();
+        }
         // A test may have thousands of scenarios with a few schedules each.
         let is_checked =
             schedules % DETERMINISM_CHECK_PERIOD == 2 && (schedules > 2 || requested.settings.scenario.is_none());
-        if is_checked && searched.has_time_for(left(driver), DETERMINISM_CHECK_EXECUTIONS) {
+        if is_checked
+            && !searched.has_used_its_work()
+            && searched.has_time_for(left(driver), DETERMINISM_CHECK_EXECUTIONS)
+        {
             driver.check_determinism(&execution.resolved(&requested), &execution)?;
         }
         searched.sampler.learn(&requested, &execution);

@@ -7,7 +7,6 @@ use crate::{
     driver::{Driver, budget::Budget},
     execution::Execution,
     need::Halt,
-    search::allowance,
 };
 use delay_sim::wire::{Draw, Explorer, Fact, Incident, Sample, Scale, Schedule, Settings, mix};
 use std::collections::BTreeMap;
@@ -73,7 +72,7 @@ impl Incidents {
         let schedule = Schedule::new(settings.clone(), driver.budget.seed, Vec::new());
         let execution = driver.run_to_end(&Schedule { draw: Some(Draw::Measure), ..schedule })?;
         let scale = execution.value(Fact::Scale);
-        let (usual_work, unknown) = (allowance::work(&execution), BTreeMap::new());
+        let (usual_work, unknown) = (execution.work(), BTreeMap::new());
         Ok(scale.filter(|it| it.calls > 0 || execution.has(Fact::StatesEnvironment)).map(|scale| Self {
             settings,
             scale,

@@ -16,7 +16,7 @@ use crate::{
         random_incidents::Incidents,
     },
 };
-use delay_formats::protocol::Pairs;
+use delay_formats::protocol::{Further, Pairs};
 use delay_sim::wire::{Fact, Schedule, Settings, Switch};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -122,8 +122,10 @@ pub struct Survey {
     pub memory_obstacle: Option<String>,
     /// The exploration will go on after a failure.
     pub wants_all_findings: bool,
-    /// The test has had its first pass, and asks for another turn after those of the other tests.
+    /// The test has lacked the time for its baseline, and asks for another turn after those of the other tests.
     pub is_postponed: bool,
+    /// The test has its baseline, and asks for a part of the suite's further work.
+    pub further: Option<Further>,
     /// The default schedule sleeps for too long to be run beside its server's clock.
     pub(crate) sleeps_too_long: bool,
 }
@@ -172,6 +174,13 @@ impl Survey {
             .chain(&self.late)
             .chain(&self.yields)
             .chain(&self.memory)
+    }
+
+    /// How many schedules the test has had. Without any search, that is still the default one.
+    pub(crate) fn schedules(&self) -> u64 {
+        let incidents = self.incidents.as_ref().map_or(0, |it| it.samples);
+        let searched = self.searches().map(Searched::schedules).sum::<u64>() + incidents;
+        searched.max(1) + self.processors.iter().map(Searched::schedules).sum::<u64>() + self.races.schedules
     }
 
     /// The risks that have ended the search for their kind.

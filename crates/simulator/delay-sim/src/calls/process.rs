@@ -53,10 +53,8 @@ wrap! {
 
     fn _exit(sim, code: i32) -> () where ends_node(code) => { exit_node(sim, code) }
 
-    // Tests put the id in the names of files that they do not remove.
     fn getpid(sim) -> i32 {
         if sim.programs.child().is_some() { return Programs::id(sim.programs.running); }
-        if sim.scheduler.is_light || frames::is_in_program() { snapshot::spend(); }
         getpid::real()
     }
 

@@ -6,7 +6,7 @@
 //! A test with a named server gets fresh random bytes (`real/epochs.rs`). Only the seeds of std's hash maps and of `select!` stay fixed.
 
 use crate::{
-    machine::{frames, real_time::to_timespec},
+    machine::{frames, hash_keys, real_time::to_timespec},
     real::epochs::is_date,
     scheduler::node_clock::NodeClock,
     turns::Sim,
@@ -106,7 +106,11 @@ wrap! {
         if flags & libc::GRND_INSECURE != 0 && frames::site().caller != 0 {
             sim.scheduler.facts.learn(Fact::DrawsHashKeys);
         }
-        fill(sim, buffer, length)
+        let filled = fill(sim, buffer, length);
+        if flags & libc::GRND_INSECURE != 0 && length == size_of::<[u64; 2]>() {
+            hash_keys::remember(buffer.cast::<[u64; 2]>().read_unaligned());
+        }
+        filled
     }
 
     fn getenv(sim, name: *const c_char) -> *mut c_char {

@@ -31,6 +31,9 @@ use std::{
 /// The virtual time that the start of a program takes. A loop that runs commands for a while would otherwise never end.
 const START_TIME: u64 = MILLISECOND;
 
+/// Loading a program and parsing its arguments take about as long as this many steps.
+const START_WORK: u64 = 6_000;
+
 /// The arguments of `posix_spawn`, or of `posix_spawnp` if it `searches_path`.
 pub(super) struct Request {
     pub(super) id: *mut i32,
@@ -178,6 +181,7 @@ impl Request {
         sim.scheduler.facts.push_new(Fact::HasPrograms, &executable.origin.name);
         sim.scheduler.history.log.is_open |= !sim.scheduler.facts.has(Fact::HasRuntime);
         sim.scheduler.clock.pass(START_TIME);
+        sim.scheduler.kernel_work += START_WORK;
         prepare_checks_of_memory(sim, image);
         sim.keep_stack();
         threads::start_in(

@@ -2,7 +2,8 @@
 
 use crate::{
     devices::{Devices, guards::FailurePlace},
-    machine::frames,
+    history::BODY,
+    machine::{frames, hash_keys},
     scheduler::{Poll, Process, Wait, programs::task_id, sleepers},
     turns::Sim,
     wire::{End, Fact, Kind, Limits, MILLISECOND, Switch, hook},
@@ -217,6 +218,13 @@ impl Sim {
                 scheduler.facts.learn(Fact::HasRuntime);
                 scheduler.workloads.builds_runtime(host);
                 scheduler.history.log.is_open = true;
+                // Only the test's own thread is known to come to its end.
+                let key =
+                    (scheduler.current == BODY && threads.hash_key.is_none()).then(hash_keys::first_key).flatten();
+                threads.hash_key = key;
+                if key.is_none() {
+                    scheduler.facts.learn(Fact::DrawsHashKeys);
+                }
             }
             hook::Runtime::BlocksOn { capture } => {
                 scheduler.blocks_on();

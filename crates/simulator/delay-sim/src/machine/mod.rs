@@ -11,6 +11,7 @@ pub(crate) mod counter;
 pub(crate) mod errno;
 pub(crate) mod frames;
 pub(crate) mod gates;
+pub(crate) mod hash_keys;
 pub(crate) mod heap;
 mod leases;
 pub(crate) mod processors;

@@ -3,8 +3,8 @@
 //! A new process for each schedule would spend most of a short test on page faults. Copying back the writable memory takes
 //! microseconds, because before `main` there is little of that.
 //!
-//! Of the state that the kernel holds, the descriptors, the working directory and the file mask are reset. A process is not used
-//! again if its mappings, threads, signals, priority or children differ from those at its start.
+//! Of the state that the kernel holds, the descriptors, the working directory, the file mask and the actions for signals are reset. A
+//! process is not used again if its mappings, threads, pending or blocked signals, priority or children differ from those at its start.
 //!
 //! # Why overwriting all memory is sound
 //! Rust has no rule that allows this, so the argument is about the machine. A snapshot holds *all* private writable memory at one
@@ -21,8 +21,8 @@
 //! - No other thread runs. A runner is forked with one thread, and [`KernelState::restore`] checks that it still has one.
 //! - The mappings are those of the snapshot. [`KernelState::restore`] checks only their total size. Assumed: an execution that
 //!   unmaps or protects memory from before `main` does not restore that size by chance.
-//! - Assumed: no signal handler runs during a restore. The calls that arm a timer are refused, a profiled execution is the last of
-//!   its process, and so is one that has started a child.
+//! - Assumed: no signal handler runs during a restore. The calls that arm a timer are refused, the profiler's timer is stopped
+//!   first, and an execution that has started a child is the last of its process.
 //! - Assumed: what a program keeps elsewhere, such as in a shared mapping or in a file outside its temporary directory, does not
 //!   change its next execution. That would cost a wrong result and not memory safety. Each reported failure is therefore confirmed
 //!   in a new process, and the driver repeats a share of the passing schedules.
@@ -170,6 +170,16 @@ pub(crate) struct KernelState {
     closed: Vec<(u32, u32)>,
     directory: CString,
     file_mask: libc::mode_t,
+    /// The signals whose actions a program can change, with those actions.
+    actions: Vec<(i32, libc::sigaction)>,
+}
+
+fn action_for(signal: i32) -> Option<(i32, libc::sigaction)> {
+    // SAFETY: zeros are a valid action, and the call writes only that local.
+    unsafe {
+        let mut action = std::mem::zeroed();
+        (libc::sigaction(signal, ptr::null(), &raw mut action) == 0).then_some((signal, action))
+    }
 }
 
 fn read_fields(stat: &File) -> Option<[u64; STAT_FIELDS.len()]> {
@@ -200,7 +210,8 @@ impl KernelState {
             mask
         };
         let directory = CString::new(env::current_dir().ok()?.into_os_string().into_vec()).ok()?;
-        Some(Self { fields: read_fields(&stat)?, stat, closed, directory, file_mask })
+        let actions = (1..=libc::SIGRTMAX()).filter_map(action_for).collect();
+        Some(Self { fields: read_fields(&stat)?, stat, closed, directory, file_mask, actions })
     }
 
     /// Returns whether the process is in this state again.
@@ -211,7 +222,20 @@ impl KernelState {
         libc::umask(self.file_mask);
         self.closed.iter().all(|(first, last)| libc::syscall(libc::SYS_close_range, *first, *last, 0) == 0)
             && libc::chdir(self.directory.as_ptr()) == 0
-            && read_fields(&self.stat) == Some(self.fields)
+            && (self.has_same_fields() || self.restore_actions())
+    }
+
+    fn has_same_fields(&self) -> bool {
+        read_fields(&self.stat) == Some(self.fields)
+    }
+
+    /// Returns whether only the actions for signals had changed.
+    fn restore_actions(&self) -> bool {
+        for (signal, action) in &self.actions {
+            // SAFETY: the process has had this action before, and the snapshot brings back the memory that its handler uses.
+            unsafe { libc::sigaction(*signal, action, ptr::null_mut()) };
+        }
+        self.has_same_fields()
     }
 }
 

@@ -64,6 +64,7 @@ fn judge(scheduler: &mut Scheduler, devices: &Devices) {
         injector.report(scheduler);
     }
     scheduler.facts.replace(Fact::AllowedFaults, scheduler.budgets.allowed_faults());
+    scheduler.facts.replace(Fact::KernelWork, Some(scheduler.kernel_work).filter(|work| *work > 0));
     scheduler.facts.replace(Fact::OwnData, devices.servers.own_data());
     scheduler.facts.replace(Fact::Disposable, devices.servers.created.disposable());
     scheduler.facts.replace(Fact::Branches, Offers::new(scheduler).branches());

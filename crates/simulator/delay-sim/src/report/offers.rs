@@ -16,7 +16,7 @@ use crate::{
         table::{self, Table},
     },
     scheduler::{Scheduler, lateness},
-    wire::{Candidate, Fact, Kind, Relevance, Reply, Site, Switch, WITHIN_CALL, delay, mix},
+    wire::{Candidate, Fact, Kind, LATENESS, Relevance, Reply, Site, Switch, WITHIN_CALL, delay, mix},
 };
 use std::{
     cell::LazyCell,
@@ -240,8 +240,12 @@ impl Offers<'_> {
                 if entry.is_expiry() {
                     offer(place, CANCELLATION, steps, relevance, self.scheduler.deviation(entry, 1));
                 } else if (!is_choice || entry.is_request) && !is_after && self.scheduler.has(Switch::SlowTasks) {
-                    let lateness =
-                        if entry.too_late > 0 && lot % 3 > 0 { entry.too_late } else { lateness::drawn(lot) };
+                    let lateness = match entry.too_late {
+                        // A test in a suite may get only this one lateness at the line, and the longest shows the most.
+                        0 if relevance == Relevance::Baseline => LATENESS,
+                        too_late @ 1.. if lot % 3 > 0 => too_late,
+                        _ => lateness::drawn(lot),
+                    };
                     offer(place, weight, steps, relevance, self.scheduler.deviation(entry, delay::LATE + lateness));
                 }
                 continue;

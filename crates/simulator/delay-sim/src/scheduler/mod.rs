@@ -215,6 +215,8 @@ pub(crate) struct Scheduler {
     pub(crate) current: usize,
     pub(crate) body: Body,
     pub(crate) steps: u32,
+    /// See [`Fact::KernelWork`].
+    pub(crate) kernel_work: u64,
     /// The time at which the execution used up its steps, if it has gone on from there.
     pub(crate) cut_at: Option<u64>,
     /// How many threads the program has started.
@@ -257,6 +259,7 @@ impl Scheduler {
             is_light: schedule.is_light(limits),
             short_turn: ShortTurn::default(),
             turns_digest: 0,
+            kernel_work: 0,
             processes: vec![Process::default()],
             paused_hosts: Vec::new(),
             suspended: Vec::new(),

@@ -226,8 +226,7 @@ unsafe fn begin(mut scheduler: Scheduler, output: &OsStr) -> io::Result<()> {
         snapshot::spend();
     }
     if scheduler.limits.is_profiled {
-        snapshot::spend();
-        profile::start();
+        profile::set_running(true);
     }
     if scheduler.limits.keeps_start {
         snapshot::use_huge_pages();
@@ -258,6 +257,9 @@ unsafe extern "C" fn at_exit(status: i32, _: usize) {
     if let Some(mut sim) = Sim::enter() {
         if sim.scheduler.me().program != TEST {
             programs::needs_real_process(&mut sim, "exits through a library");
+        }
+        if sim.scheduler.limits.is_profiled {
+            profile::set_running(false);
         }
         sim.answer();
         if status == 0 {

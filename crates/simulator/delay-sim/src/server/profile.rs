@@ -29,11 +29,11 @@ pub(super) fn prepare() {
     }
 }
 
-/// Takes samples for the rest of this process's life. Children do not inherit the timer.
-pub(crate) fn start() {
+/// Begins or ends the sampling. Children do not inherit the timer.
+pub(crate) fn set_running(is_running: bool) {
     // SAFETY: the call only reads a local.
     unsafe {
-        let period = libc::timeval { tv_sec: 0, tv_usec: PERIOD_MICROSECONDS };
+        let period = libc::timeval { tv_sec: 0, tv_usec: if is_running { PERIOD_MICROSECONDS } else { 0 } };
         let timer = libc::itimerval { it_interval: period, it_value: period };
         libc::syscall(libc::SYS_setitimer, libc::ITIMER_PROF, &raw const timer, 0);
     }

@@ -18,6 +18,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// A call on a file takes about as long as this many steps.
+const WORK_PER_CALL: u64 = 40;
+
 /// Returns only if the running program or the test may use `path` while programs are simulated.
 fn check_path(sim: &mut Sim, path: &Path) {
     let (is_in_test, is_simulated) = (sim.programs.running == TEST, |id| sim.programs.with_id(id).is_some());
@@ -34,6 +37,7 @@ fn check_path(sim: &mut Sim, path: &Path) {
 impl Sim {
     /// The step before a call that reads or changes the file at `path`.
     pub(crate) fn before_file_use(&mut self, usage: Use, path: impl Fn() -> PathBuf) {
+        self.scheduler.kernel_work += WORK_PER_CALL;
         self.scheduler.me().is_at_file_call = true;
         self.point(Kind::Write, Some(frames::site()), FILES);
         self.scheduler.me().is_at_file_call = false;

@@ -39,7 +39,7 @@ facts! {
     Selects = "selects",
     /// The program has asked for random numbers, other than the keys of std's hash maps, and has got them from the seed.
     Draws = "draws",
-    /// Code other than the runtime has drawn the keys of std's hash maps.
+    /// Code other than the runtime has made one of std's hash maps, whose keys come from the seed.
     DrawsHashKeys = "draws-hash-keys",
     /// Such code has read a clock, from which generators such as `fastrand` take their seeds.
     ReadsClock = "reads-clock",
@@ -238,6 +238,8 @@ facts! {
     OwnData: Vec<u32> = "own-data",
     /// The number of steps that would take about as long as the execution's servers and child processes have taken.
     OutsideWork: u64 = "outside-work",
+    /// The same for the starts of its simulated programs, and for its calls on files.
+    KernelWork: u64 = "kernel-work",
     /// The test's clock has run ahead of that of a server or child process, or has stood still while one of them was slow.
     SkipsRealTime = "skips-real-time",
     /// The test has slept in virtual time between two child processes, so the second child sees less time pass than the test.

@@ -88,7 +88,10 @@ impl Strategy for Bounded {
         let is_regular_turn = schedules >= SCHEDULES_BEFORE_FIRST_TURN
             && schedules.is_multiple_of(TURN_PERIOD)
             && shared.coverage.has_all_calls();
-        let has_turn = self.priority == Priority::BeforeSamples || is_regular_turn || shared.is_sampling_done();
+        // Samples of choices alone would be schedules of a bound anyway.
+        let is_first =
+            self.priority == Priority::BeforeSamples || !shared.has_delays && shared.coverage.has_all_calls();
+        let has_turn = is_first || is_regular_turn || shared.is_sampling_done();
         if !has_turn || !self.has_work(shared) {
             return None;
         }

@@ -39,7 +39,7 @@ use stratified::Stratified;
 use sweeps::Sweeps;
 
 /// The work of a first pass, which is about an eighth of a second.
-const FIRST_PASS_WORK: u64 = 250_000;
+pub(crate) const FIRST_PASS_WORK: u64 = 250_000;
 
 /// The strategies of one search.
 #[derive(Debug)]
@@ -132,6 +132,11 @@ impl Sampler {
         self.shared.is_short_of_time |= !self.shared.is_in_a_hurry();
     }
 
+    /// Puts the untried places of the baseline first, because the search has no work left for samples.
+    pub(crate) fn finish_baseline(&mut self) {
+        self.shared.is_short_of_work = true;
+    }
+
     /// Whether real time has changed the order or the number of the schedules.
     pub(crate) fn has_followed_clock(&self) -> bool {
         self.shared.is_short_of_time || self.shared.allowance.is_from_clock
@@ -157,7 +162,9 @@ impl Sampler {
         if shared.settings.has_lateness() {
             return offers_no_delay && shared.seeds_tried >= Explorer::ALL.len() as u64;
         }
-        let has_run_all = bounded.is_exhausted() && !shared.depends_on_seed && shared.is_sampling_done();
+        // Samples also try other kinds of delay than the bounds do.
+        let has_run_all =
+            bounded.is_exhausted() && !shared.depends_on_seed && (shared.is_sampling_done() || !shared.has_delays);
         shared.has_tried_seeds() && (offers_no_delay || has_run_all) && self.faults.is_exhausted()
     }
 
@@ -170,10 +177,6 @@ impl Sampler {
             && !self.guided.has_work(shared)
             && shared.coverage.has_baseline()
             && !shared.owes_calls()
-    }
-
-    pub(crate) fn is_quick(&self) -> bool {
-        self.shared.allowance.is_quick
     }
 
     pub(crate) fn is_first_pass_done(&self) -> bool {

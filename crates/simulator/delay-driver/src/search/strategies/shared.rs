@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of delays in a sample, unless the user sets `--max-delays`.
 const DEFAULT_DELAYS_MAX: u32 = 3;
 
-/// The seeds to try even if nothing races, because `select!` and hash orders depend on the seed.
+/// The seeds for a test that races, or that has a `select!` or a hash map. Any other test gets one seed for each explorer.
 pub(super) const SEEDS_MIN: u64 = 32;
 
 /// The seeds for a test that draws random numbers. They show what happens one time in 100 with 99 % probability: 0.99^460 < 0.01.
@@ -134,6 +134,10 @@ pub(super) struct Shared {
     baseline_work: u64,
     /// The clock says that the baseline is urgent. Work alone misses what a test computes between its steps.
     pub(super) is_short_of_time: bool,
+    /// The search has used its part of a suite's work.
+    pub(super) is_short_of_work: bool,
+    /// Some execution has offered a delay, and not only faults and other choices.
+    pub(super) has_delays: bool,
     /// How many schedules the bounded strategy and that for faults have chosen. These do not count as samples.
     pub(super) bounded_schedules: u64,
     /// The same for the guided strategy.
@@ -162,10 +166,12 @@ impl Shared {
             has_default_budget: budget.is_default(),
             baseline_work: 0,
             is_short_of_time: false,
+            is_short_of_work: false,
+            has_delays: false,
             bounded_schedules: 0,
             guided_schedules: 0,
             seeds_tried: 0,
-            seeds_wanted: SEEDS_MIN,
+            seeds_wanted: Explorer::ALL.len() as u64,
             samples_wanted: SEEDS_MIN,
             depends_on_seed: false,
         }
@@ -210,7 +216,10 @@ impl Shared {
 
     /// Whether the untried places can no longer be left to samples.
     pub(super) fn is_in_a_hurry(&self) -> bool {
-        self.is_short_of_time || !self.allowance.is_quick || self.work >= WORK_BEFORE_HURRY
+        self.is_short_of_work && !self.coverage.has_baseline()
+            || self.is_short_of_time
+            || !self.allowance.is_quick
+            || self.work >= WORK_BEFORE_HURRY
     }
 
     /// Ends the latest turn, in which all strategies have learnt.
@@ -232,15 +241,18 @@ impl Shared {
 
     /// Counts the latest execution, and the places that it has offered.
     pub(super) fn record(&mut self, schedule: &Schedule, execution: &Execution) {
-        self.work += allowance::work(execution);
+        self.work += execution.work();
         self.coverage.has_overlap |= execution.has(Fact::Overlaps);
         self.coverage.uses_time |= execution.has(Fact::UsesTime);
         // An accepted finding ends a sweep before the test can notice what the other delays have done.
         self.coverage.tried.extend(execution.swept.iter().filter(|_| execution.outcome != Outcome::Accepted));
         self.coverage.most_delays = self.coverage.most_delays.max(execution.resolved(schedule).deviations.len());
         self.depends_on_seed |= execution.has(Fact::Draws) || execution.has(Fact::Selects);
+        self.has_delays |= execution.candidates.iter().any(|candidate| !candidate.is_choice);
         if execution.has(Fact::Draws) && !self.is_side_search() {
             self.seeds_wanted = SEEDS_WITH_RANDOM_NUMBERS;
+        } else if self.has_delays || execution.has(Fact::Selects) || execution.depends_on_seed() {
+            self.seeds_wanted = self.seeds_wanted.max(SEEDS_MIN);
         }
         if !schedule.sweep.is_empty() {
             let Coverage { places, calls, .. } = &mut self.coverage;
