@@ -54,8 +54,8 @@ pub(crate) struct SearchArgs {
     pub(crate) seed: Option<Seed>,
     /// How long to search each test, such as 30s or 5m [default: 10s, plus up to 30s for the baseline].
     ///
-    /// Without this flag, an unchanged test may need less than 10s, and --run-budget limits its baseline. Its random
-    /// incidents get another 10s at most, or 30s if the test has nodes.
+    /// Without this flag, an unchanged test may need less than 10s, and in a suite it gets little more than its baseline.
+    /// Its random incidents get another 10s at most, or 30s if the test has nodes.
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) budget: Option<u64>,
     /// How many schedules to sample.

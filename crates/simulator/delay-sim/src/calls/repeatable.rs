@@ -10,7 +10,7 @@ use crate::{
     real::epochs::is_date,
     scheduler::node_clock::NodeClock,
     turns::Sim,
-    wire::{Fact, Kind, MILLISECOND, Pace},
+    wire::{Fact, Kind, MILLISECOND, Pace, Site},
 };
 use libc::{c_char, c_void, timespec};
 use std::ffi::CStr;
@@ -46,7 +46,7 @@ impl Sim {
         self.before(call, Kind::Read, 0);
         // Tests assert that `elapsed().as_micros()` is not 0, and loops wait for the clock.
         let site = call.site;
-        if site.caller != 0 && !call.is_logging {
+        if is_of_program(self, site) && !call.is_logging {
             self.scheduler.facts.learn(Fact::ReadsClock);
         }
         if is_date(clock) && site.own != 0 {
@@ -73,10 +73,16 @@ impl Sim {
     }
 }
 
+/// Whether the present call, at this `site`, comes from the program's Rust code. Allocators such as jemalloc read the clock and count the
+/// processors in every test, and the runtime does too.
+fn is_of_program(sim: &Sim, site: Site) -> bool {
+    site.caller != 0 && sim.scheduler.facts.has(Fact::HasBody) && frames::is_called_by_rust()
+}
+
 /// The program asks for the number of processors.
 fn count_processors(sim: &mut Sim) -> u32 {
     let (site, processors) = (frames::site(), sim.scheduler.schedule.settings.processors());
-    if site.caller != 0 {
+    if is_of_program(sim, site) {
         sim.scheduler.facts.set_once(Fact::Processors, &processors);
     }
     if site.is_direct() {

@@ -4,8 +4,8 @@ use crate::{
     devices::{Devices, guards::FailurePlace},
     history::BODY,
     machine::{frames, hash_keys},
-    scheduler::{Poll, Process, Wait, programs::task_id, sleepers},
-    turns::Sim,
+    scheduler::{Poll, Process, Scheduler, Wait, programs::task_id, sleepers},
+    turns::{Sim, workers::Threads},
     wire::{End, Fact, Kind, Limits, MILLISECOND, Switch, hook},
 };
 use std::{env, mem};
@@ -61,6 +61,18 @@ extern "C" fn delay_sim_hook(hook: &hook::Hook) -> bool {
         hook::Hook::Pool(address, hook) => MultiThreadRuntime { sim: &mut sim, address }.hear(hook),
         hook::Hook::Timer(hook) => sim.hear_timer(hook),
     })
+}
+
+/// The running thread calls `block_on`. Its runtime has drawn the thread's hash keys, so the program's use of those is not seen otherwise.
+fn watch_hash_keys(scheduler: &mut Scheduler, threads: &mut Threads, is_tokio_test: bool) {
+    // Only under `#[tokio::test]` has none of the program's code run since the runtime was built.
+    let is_watched = scheduler.current == BODY && is_tokio_test;
+    if is_watched && threads.hash_maps.is_none() {
+        threads.hash_maps = hash_keys::maps();
+    }
+    if !is_watched || threads.hash_maps.is_none() {
+        scheduler.facts.learn(Fact::DrawsHashKeys);
+    }
 }
 
 /// The runtime that a [`hook::Pool`] is about.
@@ -195,6 +207,10 @@ impl Sim {
                 if cannot_convert {
                     scheduler.facts.learn(Fact::CannotConvert);
                 }
+                // tokio's builder has just used the keys for a seed of its own.
+                if hash_keys::maps() == Some(1) {
+                    scheduler.facts.forget(Fact::DrawsHashKeys);
+                }
                 scheduler.clock.align();
                 (devices.tasks.is_tokio_test, scheduler.clock.is_held) = (true, true);
             }
@@ -218,16 +234,10 @@ impl Sim {
                 scheduler.facts.learn(Fact::HasRuntime);
                 scheduler.workloads.builds_runtime(host);
                 scheduler.history.log.is_open = true;
-                // Only the test's own thread is known to come to its end.
-                let key =
-                    (scheduler.current == BODY && threads.hash_key.is_none()).then(hash_keys::first_key).flatten();
-                threads.hash_key = key;
-                if key.is_none() {
-                    scheduler.facts.learn(Fact::DrawsHashKeys);
-                }
             }
             hook::Runtime::BlocksOn { capture } => {
                 scheduler.blocks_on();
+                watch_hash_keys(scheduler, threads, devices.tasks.is_tokio_test);
                 devices.race.runtime_context = capture;
             }
             hook::Runtime::Polls => {
@@ -284,6 +294,10 @@ impl Sim {
         self.scheduler.history.log.is_open &= !self.devices.tasks.is_tokio_test || self.scheduler.body.depth > 0;
         if self.devices.tasks.is_tokio_test && self.scheduler.body.depth == 0 {
             sleepers::notes_unstarted_tasks(self.scheduler);
+            // The runtime makes a further map when it shuts down.
+            if self.threads.hash_maps != hash_keys::maps() {
+                self.scheduler.facts.learn(Fact::DrawsHashKeys);
+            }
             self.devices.guards.may_fail(self.scheduler, &self.devices.yields, FailurePlace::END_OF_TEST);
         }
         // A supervisor may not have had its turn yet.

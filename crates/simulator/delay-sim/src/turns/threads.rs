@@ -7,10 +7,9 @@ use crate::{
     machine::{
         frames,
         gates::{self, Gate},
-        hash_keys,
     },
     scheduler::{Wait, programs},
-    wire::{Fact, Kind, Site, Switch},
+    wire::{Kind, Site, Switch},
 };
 use libc::{c_void, pthread_t};
 use std::{ptr, sync::LazyLock};
@@ -61,9 +60,6 @@ pub(crate) fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void
     if let Some(mut sim) = Sim::enter() {
         if sim.scheduler.current == BODY {
             sim.devices.guards.may_fail(sim.scheduler, &sim.devices.yields, FailurePlace::END_OF_TEST);
-            if sim.threads.hash_key.is_some_and(|key| hash_keys::first_key() != Some(key)) {
-                sim.scheduler.facts.learn(Fact::DrawsHashKeys);
-            }
             if sim.scheduler.has(Switch::Lingers) {
                 sim.pause(Wait::Idle, None);
             }

@@ -49,16 +49,16 @@ pub(crate) struct Threads {
     /// By their runtimes, which share no thread-locals.
     pub(crate) idle_workers: BTreeMap<usize, Vec<&'static Gate>>,
     lenders: Vec<Lender>,
-    /// The first hash key of the test's thread when that thread built its runtime (`machine/hash_keys.rs`).
-    pub(crate) hash_key: Option<u64>,
+    /// How many hash maps the test's thread had made at its first `block_on` (`machine/hash_keys.rs`).
+    pub(crate) hash_maps: Option<u64>,
     /// The addresses of the `pthread_once_t`s whose calls are under way.
     pub(crate) running_onces: BTreeSet<usize>,
 }
 
 impl Threads {
     pub(super) fn new(first: &'static Gate) -> Self {
-        let (pthreads, names, stacks, idle_workers, lenders, hash_key, running_onces) = Default::default();
-        Self { gates: [(0, first)].into(), pthreads, names, stacks, idle_workers, lenders, hash_key, running_onces }
+        let (pthreads, names, stacks, idle_workers, lenders, hash_maps, running_onces) = Default::default();
+        Self { gates: [(0, first)].into(), pthreads, names, stacks, idle_workers, lenders, hash_maps, running_onces }
     }
 
     /// The thread that runs `process`. A task that begins a poll gets an idle worker of its runtime, or a new one.

@@ -180,9 +180,13 @@ impl Facts {
         if let Some(value) = value {
             self.set(fact, &value);
         } else {
-            self.known &= !(1 << fact.0 as u32);
-            self.texts.remove(&fact.0);
+            self.forget(fact);
         }
+    }
+
+    pub fn forget<T>(&mut self, fact: Fact<T>) {
+        self.known &= !(1 << fact.0 as u32);
+        self.texts.remove(&fact.0);
     }
 
     /// Appends an `item` to a `list`.

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of delays in a sample, unless the user sets `--max-delays`.
 const DEFAULT_DELAYS_MAX: u32 = 3;
 
-/// The seeds for a test that races, or that has a `select!` or a hash map. Any other test gets one seed for each explorer.
+/// The seeds for a test that races, or that has a `select!` or a hash map. Any other test gets at most one seed for each explorer.
 pub(super) const SEEDS_MIN: u64 = 32;
 
 /// The seeds for a test that draws random numbers. They show what happens one time in 100 with 99 % probability: 0.99^460 < 0.01.
@@ -171,7 +171,7 @@ impl Shared {
             bounded_schedules: 0,
             guided_schedules: 0,
             seeds_tried: 0,
-            seeds_wanted: Explorer::ALL.len() as u64,
+            seeds_wanted: 1,
             samples_wanted: SEEDS_MIN,
             depends_on_seed: false,
         }
@@ -251,8 +251,13 @@ impl Shared {
         self.has_delays |= execution.candidates.iter().any(|candidate| !candidate.is_choice);
         if execution.has(Fact::Draws) && !self.is_side_search() {
             self.seeds_wanted = SEEDS_WITH_RANDOM_NUMBERS;
-        } else if self.has_delays || execution.has(Fact::Selects) || execution.depends_on_seed() {
+        } else if self.has_delays
+            || execution.has(Fact::Selects)
+            || execution.depends_on_seed() && !self.is_side_search()
+        {
             self.seeds_wanted = self.seeds_wanted.max(SEEDS_MIN);
+        } else if execution.has(Fact::HasOrders) {
+            self.seeds_wanted = self.seeds_wanted.max(Explorer::ALL.len() as u64);
         }
         if !schedule.sweep.is_empty() {
             let Coverage { places, calls, .. } = &mut self.coverage;
