@@ -23,10 +23,32 @@ fn filtersets_and_variables_are_read_as_for_delay_tests() {
 fn a_run_shares_its_time() {
     // Each test gets its first schedule, whatever is left.
     let spent = GATE.delay(&["test", "-j1", "--run-budget", "0ms", "a_lock_spins", "passes::alone"]).ends_with(0);
-    spent.says(&["PASS", "OPEN", "1 schedule tried 0 of ", "--run-budget"]);
+    spent.says_each(&["PASS", "OPEN", "1 schedule tried 0 of ", "--run-budget"]);
     let words =
         ["test", "-j1", "--run-budget", "1h", "--budget", "1h", "--samples", "200", "a_lock_spins", "passes::alone"];
-    GATE.delay(&words).ends_with(0).says(&["passes::alone", "passes::a_lock_spins", "200 schedules"]);
+    GATE.delay(&words).ends_with(0).says_each(&["passes::alone", "passes::a_lock_spins", "200 schedules"]);
+}
+
+#[test]
+fn a_suite_gets_its_baselines_and_shares_further_work() {
+    let shared = "use std::sync::Mutex;\nfn count() { let n = Mutex::new(0); let add = || (0..3).for_each(|_| *n.lock().unwrap() += 1);\n\
+        std::thread::scope(|s| (0..3).for_each(|_| _ = s.spawn(add))); assert_eq!(*n.lock().unwrap(), 9); }\n#[test] fn empty() {}\n";
+    let tests: Vec<_> = (0..200).map(|number| format!("#[test] fn counts_{number}() {{ count() }}")).collect();
+    let project = Project::without_delay("suite", &(shared.to_owned() + &tests.join("\n")), "");
+    let schedules = |text: &str| -> Vec<u64> {
+        let counts = text.lines().filter_map(|line| line.split_once(" schedules")?.0.rsplit_once(' '));
+        counts.filter_map(|(_, count)| count.replace(',', "").parse().ok()).collect()
+    };
+    let suite = project.delay(&["test", "--strict", "--seed", "random"]).ends_with(0);
+    let suite = suite.says_each(&[
+        "201 passed",
+        "empty: 1 schedule;",
+        "note: the seed is ",
+        "`--run-budget 30m --seed random`",
+    ]);
+    // A schedule costs at least 4,000 units of work. The suite has 40 million for further searches, and 10 million for its first passes.
+    let (all, most) = (schedules(&suite.stderr), 2 * 50_000_000 / 4_000);
+    assert!(all.len() == 200 && all.iter().sum::<u64>() < most, "{all:?}");
 }
 
 #[test]
