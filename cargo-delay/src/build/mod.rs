@@ -282,7 +282,8 @@ fn library_path(path: &Utf8Path, built: &[Utf8PathBuf], std_directory: Option<&U
         built.iter().map(Utf8PathBuf::as_path).filter(|it| profile.is_some_and(|profile| it.starts_with(profile)));
     let directories = built.chain(profile).chain(std_directory);
     let inherited = env::var_os(LIBRARY_PATH).unwrap_or_default();
-    let all = directories.map(Into::into).chain(env::split_paths(&inherited));
+    // An empty entry would stand for the current directory.
+    let all = directories.map(Into::into).chain(env::split_paths(&inherited).filter(|_| !inherited.is_empty()));
     env::join_paths(all).unwrap_or_else(|_| OsStr::new(&inherited).to_owned())
 }
 
@@ -320,6 +321,8 @@ pub(crate) mod tests {
         let path = library_path("/t/debug/build/ring/1/out/ring-1".into(), &linked, Some("/std".into()));
         let all: Vec<_> = env::split_paths(&path).take(3).collect();
         assert_eq!(all, ["/t/debug/build/ring/2/out", "/t/debug", "/std"].map(std::path::PathBuf::from));
+        let inherited = env::var_os(LIBRARY_PATH).filter(|it| !it.is_empty());
+        assert_eq!(env::split_paths(&path).count(), 3 + inherited.map_or(0, |it| env::split_paths(&it).count()));
         assert_eq!(strip_kind(Utf8Path::new("native=/a=b")), "/a=b");
         assert_eq!(strip_kind(Utf8Path::new("/a=b")), "/a=b");
     }

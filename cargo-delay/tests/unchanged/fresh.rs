@@ -67,6 +67,9 @@ fn mappings() {
     after_a_race(|| unsafe {
         let (address, flags) = (0x1234_0000, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE);
         assert_eq!(libc::mmap(address as _, 4096, libc::PROT_READ, flags, -1, 0) as usize, address);
+        // An allocator such as jemalloc lets the kernel choose the address, and expects zeros.
+        let (protection, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
+        assert_eq!(libc::mmap(ptr::null_mut(), 4 << 20, protection, flags, -1, 0).cast::<u8>().replace(1), 0);
     });
 }
 

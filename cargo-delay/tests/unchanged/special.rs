@@ -124,6 +124,14 @@ async fn hash_order() {
 }
 
 #[tokio::test]
+async fn maps_are_made_by_tokio_alone() {}
+
+#[tokio::test]
+async fn maps_are_made_by_the_test() {
+    assert_eq!(HashSet::from([1, 2]).len(), 2);
+}
+
+#[tokio::test]
 async fn reads_its_own_past() {
     static RUNS: Mutex<u8> = Mutex::new(0);
     if fs::remove_file("../past").is_err() {

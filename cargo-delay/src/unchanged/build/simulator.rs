@@ -42,7 +42,8 @@ package = { name = "delay-sim", version = "0.0.0", edition = "2024" }
 lib = { path = "sources/lib.rs", crate-type = ["cdylib"] }
 features = { default = ["simulator"], simulator = [] }
 dependencies.libc = "0.2.150"
-profile.release = { panic = "abort", codegen-units = 1 }
+# Optimising takes four fifths of the build, and the cores can share that work only if there are several units.
+profile.release = { panic = "abort", codegen-units = 8 }
 [workspace]
 "#;
 

@@ -5,7 +5,7 @@
 
 use super::Execution;
 use delay_sim::{scenario::Text, wire::Fact};
-use std::ops::Range;
+use std::{ops::Range, sync::OnceLock};
 
 const MASK: u8 = b'*';
 
@@ -31,23 +31,33 @@ struct Variable {
     name: String,
     /// The name or the value looks like that of a secret, so it is hidden even if the test has not asked for it by name.
     is_suspect: bool,
-    /// The printed forms of the value, and of those of its parts that a program may show without the rest.
-    texts: Vec<String>,
+    value: String,
+    /// The result of [`Self::texts`]. Most tests read few variables, so it is computed on demand.
+    texts: OnceLock<Vec<String>>,
 }
 
 impl Variable {
-    fn new(name: String, value: &str) -> Option<Self> {
-        let has_secret_name = SECRET_WORDS.iter().any(|word| name.to_ascii_uppercase().contains(word));
+    fn new(name: String, value: String) -> Option<Self> {
+        let capitals = name.to_ascii_uppercase();
+        let has_secret_name = SECRET_WORDS.iter().any(|word| capitals.contains(word));
         let is_of_tool = TOOL_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-        let parts = [value].into_iter().chain(value.lines()).chain(password_of_url(value));
-        let mut texts: Vec<String> =
-            parts.filter(|part| part.len() >= SECRET_BYTES_MIN).flat_map(printed_forms).collect();
-        texts.sort();
-        texts.dedup();
-        (!texts.is_empty() && (has_secret_name || !is_of_tool)).then_some(Self {
+        (value.len() >= SECRET_BYTES_MIN && (has_secret_name || !is_of_tool)).then(|| Self {
             name,
-            is_suspect: has_secret_name || looks_like_token(value),
-            texts,
+            is_suspect: has_secret_name || looks_like_token(&value),
+            value,
+            texts: OnceLock::new(),
+        })
+    }
+
+    /// The printed forms of the value, and of those of its parts that a program may show without the rest.
+    fn texts(&self) -> &[String] {
+        self.texts.get_or_init(|| {
+            let parts = [self.value.as_str()].into_iter().chain(self.value.lines()).chain(password_of_url(&self.value));
+            let mut texts: Vec<String> =
+                parts.filter(|part| part.len() >= SECRET_BYTES_MIN).flat_map(printed_forms).collect();
+            texts.sort();
+            texts.dedup();
+            texts
         })
     }
 }
@@ -76,7 +86,7 @@ impl Secrets {
     /// `variables` are the names and values in the test's environment. Paths must stay readable in reports, so the caller has to remove
     /// those variables first. This crate cannot tell which they are, because it does not look at the file system.
     pub fn new(variables: impl IntoIterator<Item = (String, String)>) -> Self {
-        Self(variables.into_iter().filter_map(|(name, value)| Variable::new(name, &value)).collect())
+        Self(variables.into_iter().filter_map(|(name, value)| Variable::new(name, value)).collect())
     }
 
     /// Hides the secrets in the texts that come from the test. The text of the execution's end is the simulator's own, and stays whole
@@ -123,7 +133,7 @@ impl Secrets {
     /// The longest come first, because one secret may contain another.
     fn texts(&self, is_wanted: impl Fn(&Variable) -> bool) -> Vec<&str> {
         let mut texts: Vec<&str> =
-            self.0.iter().filter(|it| is_wanted(it)).flat_map(|it| &it.texts).map(String::as_str).collect();
+            self.0.iter().filter(|it| is_wanted(it)).flat_map(Variable::texts).map(String::as_str).collect();
         texts.sort_by_key(|text| usize::MAX - text.len());
         texts
     }

@@ -177,6 +177,9 @@ fn headline(survey: &Survey) -> String {
         (None, None) if survey.races.schedules > 0 => {
             format!("{} of generated races", count(survey.races.schedules, "schedule"))
         }
+        (None, None) if let Some(seeds) = survey.seed_search() => {
+            format!("{NO_CHOICE}; {}", count(seeds.schedules(), "seed"))
+        }
         (None, None) if survey.first.has(Fact::HasTasks) => format!("{NO_CHOICE}: its tasks run on one thread"),
         (None, None) => NO_CHOICE.to_owned(),
     }

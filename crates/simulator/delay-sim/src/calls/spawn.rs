@@ -31,8 +31,11 @@ use std::{
 /// The virtual time that the start of a program takes. A loop that runs commands for a while would otherwise never end.
 const START_TIME: u64 = MILLISECOND;
 
-/// Loading a program and parsing its arguments take about as long as this many steps.
-const START_WORK: u64 = 6_000;
+/// Loading a small program takes about as long as this many steps.
+const START_WORK: u64 = 3_000;
+
+/// A large program does more before its first step, such as parsing its arguments. So many bytes of its code count as one further step.
+const BYTES_PER_WORK: u64 = 800;
 
 /// The arguments of `posix_spawn`, or of `posix_spawnp` if it `searches_path`.
 pub(super) struct Request {
@@ -181,7 +184,7 @@ impl Request {
         sim.scheduler.facts.push_new(Fact::HasPrograms, &executable.origin.name);
         sim.scheduler.history.log.is_open |= !sim.scheduler.facts.has(Fact::HasRuntime);
         sim.scheduler.clock.pass(START_TIME);
-        sim.scheduler.kernel_work += START_WORK;
+        sim.scheduler.kernel_work += START_WORK + executable.end() as u64 / BYTES_PER_WORK;
         prepare_checks_of_memory(sim, image);
         sim.keep_stack();
         threads::start_in(

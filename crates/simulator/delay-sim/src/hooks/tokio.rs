@@ -63,7 +63,7 @@ extern "C" fn delay_sim_hook(hook: &hook::Hook) -> bool {
     })
 }
 
-/// The running thread calls `block_on`. Its runtime has drawn the thread's hash keys, so the program's use of those is not seen otherwise.
+/// `block_on` polls its future. The runtime has drawn the thread's hash keys, so the program's use of those is not seen otherwise.
 fn watch_hash_keys(scheduler: &mut Scheduler, threads: &mut Threads, is_tokio_test: bool) {
     // Only under `#[tokio::test]` has none of the program's code run since the runtime was built.
     let is_watched = scheduler.current == BODY && is_tokio_test;
@@ -237,10 +237,10 @@ impl Sim {
             }
             hook::Runtime::BlocksOn { capture } => {
                 scheduler.blocks_on();
-                watch_hash_keys(scheduler, threads, devices.tasks.is_tokio_test);
                 devices.race.runtime_context = capture;
             }
             hook::Runtime::Polls => {
+                watch_hash_keys(scheduler, threads, devices.tasks.is_tokio_test);
                 devices.begin_poll(scheduler, 0);
                 devices.tasks.future_is_polled(scheduler);
                 scheduler.narrate_poll(0, frames::stack);

@@ -3,8 +3,9 @@
 //! A new process for each schedule would spend most of a short test on page faults. Copying back the writable memory takes
 //! microseconds, because before `main` there is little of that.
 //!
-//! Of the state that the kernel holds, the descriptors, the working directory, the file mask and the actions for signals are reset. A
-//! process is not used again if its mappings, threads, pending or blocked signals, priority or children differ from those at its start.
+//! Of the state that the kernel holds, the descriptors, the working directory, the file mask and the actions for signals are reset, and
+//! new mappings, such as those of jemalloc, are removed. A process is not used again if it has lost a mapping, or if its threads, pending
+//! or blocked signals, priority or children differ from those at its start.
 //!
 //! # Why overwriting all memory is sound
 //! Rust has no rule that allows this, so the argument is about the machine. A snapshot holds *all* private writable memory at one
@@ -45,6 +46,8 @@ use std::{
 /// With more writable memory than this, a new process is quicker than the copy.
 const BYTES_MAX: usize = 16 << 20;
 
+const PAGE_BYTES: usize = 4 << 10;
+
 /// Memory is compared in such pieces, and most are unchanged. After a fork, a write would also make the kernel copy the page.
 const PIECE_BYTES: usize = 2 << 10;
 
@@ -61,24 +64,58 @@ const MAIN_STACK_BYTES: usize = 256 << 10;
 /// threads, the size of all mappings, and the signals that are pending, blocked, ignored and caught.
 const STAT_FIELDS: [usize; 8] = [11, 19, 20, 23, 31, 32, 33, 34];
 
+/// The index of the number of threads in [`STAT_FIELDS`].
+const THREADS: usize = 2;
+
 /// The size of the area in which the kernel tells a thread its processor.
 const RSEQ_BYTES: usize = 32;
 
 /// The execution has done something that the next one in this process could notice.
 static IS_SPENT: AtomicBool = AtomicBool::new(false);
 
-/// The writable memory of the process, by address.
-pub(crate) struct Snapshot(Vec<(usize, Vec<u8>)>);
+/// The writable memory of the process by address, and the layout of its mappings.
+pub(crate) struct Snapshot {
+    parts: Vec<(usize, Vec<u8>)>,
+    /// The addresses that were not mapped, up to the last mapping.
+    gaps: Vec<Range<usize>>,
+    heap_end: usize,
+}
 
-/// The private, writable mappings. Of the main thread's stack, only the part from `stack_pointer` on is in use.
-fn writable_memory(stack_pointer: usize) -> Option<Vec<Range<usize>>> {
-    let range = |line: &str| {
-        let (start, end) = line.split(' ').next()?.split_once('-')?;
-        let range = usize::from_str_radix(start, 16).ok()?..usize::from_str_radix(end, 16).ok()?;
-        Some(if range.contains(&stack_pointer) { stack_pointer..range.end } else { range })
+/// One line of `/proc/self/maps`.
+struct Mapping {
+    addresses: Range<usize>,
+    is_private_and_writable: bool,
+}
+
+/// The mappings of this process, in the order of their addresses.
+fn mappings() -> Option<Vec<Mapping>> {
+    let mapping = |line: &str| {
+        let mut fields = line.split(' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        let addresses = usize::from_str_radix(start, 16).ok()?..usize::from_str_radix(end, 16).ok()?;
+        Some(Mapping { addresses, is_private_and_writable: matches!(fields.next()?, "rw-p" | "rwxp") })
     };
-    let is_writable = |line: &&str| matches!(line.split(' ').nth(1), Some("rw-p" | "rwxp"));
-    String::from_utf8_lossy(&fs::read("/proc/self/maps").ok()?).lines().filter(is_writable).map(range).collect()
+    let text = fs::read("/proc/self/maps").ok()?;
+    // The page for old system calls lies in the kernel's half of the addresses.
+    String::from_utf8_lossy(&text).lines().filter(|line| !line.ends_with("[vsyscall]")).map(mapping).collect()
+}
+
+/// The private, writable memory. Of the main thread's stack, only the part from `stack_pointer` on is in use.
+fn writable_memory(mappings: &[Mapping], stack_pointer: usize) -> Vec<Range<usize>> {
+    let used = |range: Range<usize>| if range.contains(&stack_pointer) { stack_pointer..range.end } else { range };
+    mappings.iter().filter(|it| it.is_private_and_writable).map(|it| used(it.addresses.clone())).collect()
+}
+
+/// The unused addresses below each of the `mappings`.
+fn gaps(mappings: &[Mapping]) -> Vec<Range<usize>> {
+    let starts = [0].into_iter().chain(mappings.iter().map(|it| it.addresses.end));
+    starts.zip(mappings).map(|(start, above)| start..above.addresses.start).filter(|gap| !gap.is_empty()).collect()
+}
+
+/// The end of `malloc`'s heap, as the kernel has it.
+fn heap_end() -> usize {
+    // SAFETY: with an invalid address, the call changes nothing.
+    unsafe { libc::syscall(libc::SYS_brk, 0) as usize }
 }
 
 /// The area of this thread that only the kernel may write, if glibc has registered one.
@@ -123,7 +160,8 @@ impl Snapshot {
     /// # Safety
     /// The main thread is suspended at `stack_pointer`, and all other threads sleep.
     pub(crate) unsafe fn take(stack_pointer: usize, unused: &[Range<usize>]) -> Option<Self> {
-        let mut ranges = writable_memory(stack_pointer)?;
+        let mappings = mappings()?;
+        let mut ranges = writable_memory(&mappings, stack_pointer);
         assert!(
             heap::region().contains(&(&raw const ranges).addr()),
             "a snapshot would overwrite the stack of its caller"
@@ -137,12 +175,29 @@ impl Snapshot {
         }
         // The reserve needs no copy, because `malloc` assumes nothing about its contents.
         grow_heap();
-        let mut parts: Vec<_> = ranges.into_iter().map(|range| (range.start, vec![0; range.len()])).collect();
-        for (start, bytes) in &mut parts {
+        let copy = |range: Range<usize>| {
+            let mut bytes = Vec::<u8>::with_capacity(range.len());
             assert!(heap::region().contains(&bytes.as_ptr().addr()), "a snapshot would overwrite itself");
-            bytes.as_mut_ptr().copy_from(ptr::with_exposed_provenance(*start), bytes.len());
+            bytes.as_mut_ptr().copy_from(ptr::with_exposed_provenance(range.start), range.len());
+            bytes.set_len(range.len());
+            (range.start, bytes)
+        };
+        let (mut gaps, heap_end) = (gaps(&mappings), heap_end());
+        for gap in gaps.iter_mut().filter(|gap| gap.contains(&heap_end)) {
+            gap.start = heap_end.next_multiple_of(PAGE_BYTES);
         }
-        Some(Self(parts))
+        Some(Self { parts: ranges.into_iter().map(copy).collect(), gaps, heap_end })
+    }
+
+    /// Removes the mappings that the process has got since the snapshot.
+    ///
+    /// # Safety
+    /// No other thread runs, and the caller next [restores](Self::restore) the memory or ends the process.
+    unsafe fn remove_new_mappings(&self) {
+        libc::syscall(libc::SYS_brk, self.heap_end);
+        for gap in &self.gaps {
+            libc::syscall(libc::SYS_munmap, gap.start, gap.len());
+        }
     }
 
     /// Resets all statics and thread-locals, also those of the simulator and of libc.
@@ -152,7 +207,7 @@ impl Snapshot {
     /// code that has run since.
     pub(crate) unsafe fn restore(&self) {
         let pieces =
-            self.0.iter().flat_map(|(start, bytes)| (*start..).step_by(PIECE_BYTES).zip(bytes.chunks(PIECE_BYTES)));
+            self.parts.iter().flat_map(|(start, bytes)| (*start..).step_by(PIECE_BYTES).zip(bytes.chunks(PIECE_BYTES)));
         for (start, bytes) in pieces {
             let memory = ptr::with_exposed_provenance_mut::<u8>(start);
             if slice::from_raw_parts(memory, bytes.len()) != bytes {
@@ -172,6 +227,7 @@ pub(crate) struct KernelState {
     file_mask: libc::mode_t,
     /// The signals whose actions a program can change, with those actions.
     actions: Vec<(i32, libc::sigaction)>,
+    signal_stack: libc::stack_t,
 }
 
 fn action_for(signal: i32) -> Option<(i32, libc::sigaction)> {
@@ -211,31 +267,37 @@ impl KernelState {
         };
         let directory = CString::new(env::current_dir().ok()?.into_os_string().into_vec()).ok()?;
         let actions = (1..=libc::SIGRTMAX()).filter_map(action_for).collect();
-        Some(Self { fields: read_fields(&stat)?, stat, closed, directory, file_mask, actions })
+        let mut signal_stack = libc::stack_t { ss_sp: ptr::null_mut(), ss_flags: 0, ss_size: 0 };
+        // SAFETY: the call writes only that local.
+        unsafe { libc::sigaltstack(ptr::null(), &raw mut signal_stack) };
+        Some(Self { fields: read_fields(&stat)?, stat, closed, directory, file_mask, actions, signal_stack })
     }
 
     /// Returns whether the process is in this state again.
     ///
     /// # Safety
-    /// No code that owns a descriptor which was opened since [`Self::read`] is going to run again.
-    pub(crate) unsafe fn restore(&self) -> bool {
+    /// No code that owns a descriptor or a mapping which the process has got since [`Self::read`] is going to run again. The `snapshot`
+    /// is that of this process.
+    pub(crate) unsafe fn restore(&self, snapshot: &Snapshot) -> bool {
         libc::umask(self.file_mask);
-        self.closed.iter().all(|(first, last)| libc::syscall(libc::SYS_close_range, *first, *last, 0) == 0)
-            && libc::chdir(self.directory.as_ptr()) == 0
-            && (self.has_same_fields() || self.restore_actions())
-    }
-
-    fn has_same_fields(&self) -> bool {
-        read_fields(&self.stat) == Some(self.fields)
-    }
-
-    /// Returns whether only the actions for signals had changed.
-    fn restore_actions(&self) -> bool {
-        for (signal, action) in &self.actions {
-            // SAFETY: the process has had this action before, and the snapshot brings back the memory that its handler uses.
-            unsafe { libc::sigaction(*signal, action, ptr::null_mut()) };
+        let close = |(first, last): &(u32, u32)| libc::syscall(libc::SYS_close_range, *first, *last, 0) == 0;
+        if !self.closed.iter().all(close) || libc::chdir(self.directory.as_ptr()) != 0 {
+            return false;
         }
-        self.has_same_fields()
+        // A further thread may use a new mapping.
+        let Some(fields) = read_fields(&self.stat).filter(|it| it[THREADS] == self.fields[THREADS]) else {
+            return false;
+        };
+        if fields == self.fields {
+            return true;
+        }
+        for (signal, action) in &self.actions {
+            // The process has had this action before, and the snapshot brings back the memory that its handler uses.
+            libc::sigaction(*signal, action, ptr::null_mut());
+        }
+        libc::sigaltstack(&raw const self.signal_stack, ptr::null_mut());
+        snapshot.remove_new_mappings();
+        read_fields(&self.stat) == Some(self.fields)
     }
 }
 

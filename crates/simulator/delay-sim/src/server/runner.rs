@@ -81,7 +81,7 @@ unsafe extern "C" fn control(argument: *const c_void) -> ! {
     loop {
         snapshot.restore();
         context::switch(&CONTROL, &MAIN);
-        if !guard::exempt(|| kernel.restore()) || !server.board.finish() || { server.replies }
+        if !guard::exempt(|| kernel.restore(&snapshot)) || !server.board.finish() || { server.replies }
             .write_all(passed.as_bytes())
             .is_err()
         {

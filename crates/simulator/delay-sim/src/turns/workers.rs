@@ -49,7 +49,7 @@ pub(crate) struct Threads {
     /// By their runtimes, which share no thread-locals.
     pub(crate) idle_workers: BTreeMap<usize, Vec<&'static Gate>>,
     lenders: Vec<Lender>,
-    /// How many hash maps the test's thread had made at its first `block_on` (`machine/hash_keys.rs`).
+    /// How many hash maps the test's thread had made when `block_on` first polled the test (`machine/hash_keys.rs`).
     pub(crate) hash_maps: Option<u64>,
     /// The addresses of the `pthread_once_t`s whose calls are under way.
     pub(crate) running_onces: BTreeSet<usize>,
