@@ -160,7 +160,7 @@ fn histories_are_checked_for_linearizability() {
 
 #[test]
 fn the_hash_maps_of_the_runtime_need_no_further_seeds() {
-    let told = explore_in(&SERVICE, "special::maps_are_made").ends_with(0);
+    let told = SERVICE.delay(&["test", "special::maps_are_made"]).ends_with(0);
     told.says(&["by_tokio_alone: 1 schedule;"]).says(&[" seeds"]).does_not_say("by_the_test: 1 schedule;");
 }
 
