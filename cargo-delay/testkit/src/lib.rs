@@ -1,6 +1,7 @@
 //! Functions for ordinary tests that `cargo delay test` explores. This package needs no runtime.
 //!
 //! - [`race`] runs a few functions at the same time, and compares the outcome with those of the serial orders.
+//! - [`directory_contents`] reads all files of a directory, for a race that changes files.
 //! - [`operations!`] generates such races from a list of a type's operations.
 //! - `RaceLayer` and `ServiceExt`, with the feature `tower`, show `--race-requests` the requests of any tower service.
 //! - [`crash_test`] cuts the power during a workload, and [`faults`] allows other faults.
@@ -13,6 +14,7 @@
 mod conditions;
 mod controls;
 mod crash_test;
+mod directory;
 #[cfg(feature = "tower")]
 mod held;
 mod invariants;
@@ -30,6 +32,7 @@ mod simulator;
 
 pub use controls::{Fault, drift, end_faults, explore_from_here, faults, is_explored, limit_outages, skew};
 pub use crash_test::{Progress, crash_test};
+pub use directory::{DirectoryContents, directory_contents};
 pub use invariants::{Observed, invariant, observe};
 #[cfg(feature = "tower")]
 pub use layer::{RaceBody, RaceLayer, RaceService};

@@ -11,7 +11,7 @@ use super::{
 use crate::unchanged::settings_file;
 use delay_driver::{
     driver::{Divergence, Runner as _},
-    execution::Execution,
+    execution::{Execution, mismatch::Mismatch},
     need::Halt,
     races::{pair_key, pair_name},
     risk::Risk,
@@ -241,9 +241,10 @@ impl Session {
             self.emitter.send(Event::Cause { title: title.clone(), key });
         // One crash point can leave many states of the disk.
         } else if let Some(cause) = story.cause(&self.job.path).filter(|_| !found.execution.has(Fact::Crashes)) {
-            // A delay at one line can show several bugs, so two failures also need the same message.
+            // A delay at one line can show several bugs, so two failures also need the same message, and two races the same outcome.
             let kind = if found.risks.is_empty() { title.clone() } else { found.risk_names() };
-            self.emitter.send(Event::Cause { title: title.clone(), key: format!("{kind} {cause}") });
+            let outcome = found.execution.mismatch.as_deref().map_or(0, Mismatch::digest);
+            self.emitter.send(Event::Cause { title: title.clone(), key: format!("{kind} {cause} {outcome}") });
         }
         self.emitter.send(Event::Finding(protocol::Finding { title, report, trace_path, replay }));
         Ok(())

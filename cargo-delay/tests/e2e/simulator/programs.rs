@@ -18,6 +18,17 @@ fn project(name: &str) -> Project {
     Project::without_delay(name, "", &format!("libc = '0.2'\ntempfile = '3'\n{testkit}"))
 }
 
+fn reports_say_what_happened_to_the_files(project: &Project) {
+    explore_in(project, "--test all --samples 200 told::").ends_with(100).does_not_say("the same finding").says_each(
+        &[
+            "calls fs::read_to_string on `folder/page` (reads 4 bytes), at",
+            "(truncates it, writes 5 bytes)",
+            "fs::rename from `folder` to `shelf/folder` (fails: No such file or directory)",
+            "3 failed",
+        ],
+    );
+}
+
 #[test]
 fn programs_behave_as_real_processes_and_their_bugs_are_found() {
     let project = project("programs");
@@ -34,7 +45,8 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
         "12 passed",
     ]);
     explore_in(&project, "--test all --samples 5 real::").ends_with(0).says_each(&[
-        "were not explored: `sh` is none of the workspace's binaries",
+        "the races inside them were not explored: `",
+        "`sh` is none of the workspace's binaries",
         "were not simulated, because `probe` calls `fork`",
         "it connects to 127.0.0.1:1; `--server 127.0.0.1:1` allows that",
         "`own-malloc` replaces `malloc`",
@@ -60,6 +72,8 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
             "openat2 comes first",
             "6 failed",
         ]);
+
+    reports_say_what_happened_to_the_files(&project);
 
     let trace = Project::trace("programs", "all__fails__lost_update");
     project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);

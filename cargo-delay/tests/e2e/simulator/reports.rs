@@ -46,8 +46,11 @@ fn a_race_on_a_file_names_the_calls_and_a_replay_gives_the_same_reason() {
     let why = |text: &str| {
         text.split("\n\n").find(|part| part.starts_with("why: ")).map(|it| it.lines().take(4).collect::<String>())
     };
-    let [check, act] = [("Path::is_file", "looks"), ("fs::write", "takes the name")]
-        .map(|(call, line)| format!("calls {call} on `paste`, at {}", place(line)));
+    let [check, act] = [
+        ("Path::is_file on `paste` (fails: No such file or directory)", "looks"),
+        ("fs::write on `paste` (truncates it, writes 4 bytes)", "takes the name"),
+    ]
+    .map(|(call, line)| format!("calls {call}, at {}", place(line)));
     let found = explore("a_name_is_taken_twice").ends_with(100).says(&[&check, &act]).stderr;
     let trace = Project::trace("told", "signal_hook_registry__a_name_is_taken_twice");
     assert!(!fs::read_to_string(&trace).unwrap().contains("paste"));

@@ -61,6 +61,21 @@ fn main() {
         ["semaphore", path, action] => use_semaphore(path, action),
         ["obey", path] => obey(path),
         ["add", path] => fs::write(path, fs::read_to_string(path).unwrap() + "x").unwrap(),
+        ["replace", path] => {
+            let (text, scratch) = (fs::read_to_string(path).unwrap() + "x", format!("{path}.{}", process::id()));
+            fs::write(&scratch, text).unwrap();
+            fs::set_permissions(&scratch, fs::metadata(path).unwrap().permissions()).unwrap();
+            fs::rename(scratch, path).unwrap();
+        }
+        ["shelve", name] => {
+            let place = format!("shelf/{name}");
+            if !fs::exists(name).unwrap() {
+                process::exit(3);
+            } else if fs::rename(name, &place).is_err() {
+                _ = fs::remove_dir_all(place);
+                process::exit(if name == "memo" { 4 } else { 3 });
+            }
+        }
         ["data-race"] => thread::scope(|scope| (0..2).for_each(|_| _ = scope.spawn(|| unsafe { PLAIN += 1 }))),
         ["fork"] => unsafe {
             if libc::fork() == 0 {

@@ -336,3 +336,35 @@ mod fails {
 fn data_race() {
     assert_eq!(outcome(&mut probe(&["data-race"])).0, 0);
 }
+
+/// Two copies of a command, whose reports have to say what happened to the files.
+mod told {
+    use super::*;
+
+    fn race_copies(arguments: &[&str]) {
+        let directory = directory();
+        for name in ["shelf", "folder"] {
+            fs::create_dir(directory.path().join(name)).unwrap();
+        }
+        for name in ["memo", "folder/page"] {
+            fs::write(directory.path().join(name), "text").unwrap();
+        }
+        let run = || probe(arguments).current_dir(&directory).status().unwrap().code();
+        delay_testkit::race((run, run)).then(|| delay_testkit::directory_contents(&directory)).check();
+    }
+
+    #[test]
+    fn stale_read() {
+        race_copies(&["replace", "folder/page"]);
+    }
+
+    #[test]
+    fn shelved_file_has_another_status() {
+        race_copies(&["shelve", "memo"]);
+    }
+
+    #[test]
+    fn shelved_folder_is_lost() {
+        race_copies(&["shelve", "folder"]);
+    }
+}

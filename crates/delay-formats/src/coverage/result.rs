@@ -27,6 +27,16 @@ pub struct Limit {
     pub kind: LimitKind,
     /// The sentence.
     pub text: String,
+    /// What the sentence applies to. Limits that differ only in this list share one footnote.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cases: Vec<String>,
+}
+
+impl Limit {
+    /// The sentence with its cases.
+    pub fn sentence(&self) -> String {
+        if self.cases.is_empty() { self.text.clone() } else { format!("{}: {}", self.text, self.cases.join("; ")) }
+    }
 }
 
 /// How much a [`Limit`] matters.
@@ -44,7 +54,7 @@ pub enum LimitKind {
 impl LimitKind {
     /// A limit of this kind.
     pub fn of(self, text: impl Into<String>) -> Limit {
-        Limit { kind: self, text: text.into() }
+        Limit { kind: self, text: text.into(), cases: Vec::new() }
     }
 }
 
@@ -84,6 +94,6 @@ impl fmt::Display for Limit {
             LimitKind::StillOpen => "still open: ",
             LimitKind::Warning => "warning: ",
         };
-        f.write_str(&shown([label, &self.text].concat()))
+        f.write_str(&shown([label, &self.sentence()].concat()))
     }
 }

@@ -356,17 +356,6 @@ impl Line<'_> {
         }
     }
 
-    /// Names the first and the last file that the line uses, as in " on `log`". Returns an empty text if it uses none.
-    pub(super) fn files(&self) -> String {
-        let uses = self.accesses.iter().filter(|it| it.address == FILES && !it.text.is_empty());
-        let [first, last] = [uses.clone().next(), uses.clone().next_back()].map(|it| it.map(|it| &it.text));
-        match first.zip(last) {
-            Some((first, last)) if first == last => format!(" on {first}"),
-            Some((first, last)) => format!(" on {first} and {last}"),
-            None => String::new(),
-        }
-    }
-
     /// Adds the places that are new. If there are too many, the first and the latest stay.
     fn add_within(&mut self, places: impl IntoIterator<Item = Within>) {
         for place in places {

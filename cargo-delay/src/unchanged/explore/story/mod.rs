@@ -8,6 +8,7 @@ mod causes;
 mod contention;
 mod disk;
 mod failure;
+mod files;
 mod futures;
 mod handlers;
 mod holders;

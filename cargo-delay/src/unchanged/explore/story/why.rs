@@ -14,7 +14,7 @@ use super::{
 };
 use delay_driver::{execution::Failure, search::contrast::Without};
 use delay_formats::report::Row;
-use delay_sim::wire::{Effect, Event, FILES, Fact, Injection, Kind, SOCKETS, Schedule};
+use delay_sim::wire::{Effect, Event, FILES, Fact, FileAction, Injection, Kind, SOCKETS, Schedule};
 use std::collections::{HashMap, HashSet};
 
 /// An access is compared with at most this many earlier ones to the same object.
@@ -296,8 +296,11 @@ impl<'a> Comparison<'_, 'a> {
                 let earlier = uses.entry(object).or_default();
                 let rivals = earlier.iter().rev().take(RIVALS_MAX).filter(|(it, ..)| task(*it) != task(second));
                 let swapped = rivals.filter(|(_, has_changed, other)| (changes || *has_changed) && *other > there);
-                // A read that sees another value says more than the order of two writes.
-                if let Some((first, _, other)) = swapped.min_by_key(|(_, has_changed, _)| *has_changed)
+                // A read that sees another value says more than the order of two writes. Of the reads of a file, one of its contents
+                // says more than one of its metadata.
+                let is_lookup = |(event, _): &Located<'_>| event.file.action == FileAction::LooksUp;
+                if let Some((first, _, other)) =
+                    swapped.min_by_key(|(it, has_changed, _)| (*has_changed, is_lookup(it)))
                     && let level = self.failing.level(first.0).min(self.failing.level(event))
                     && best.map_or(level >= least, |(best, _, _)| level > best)
                 {

@@ -1,6 +1,9 @@
 //! Describes, for a report, how the outcome of racing calls differs from what the calls give when they run one after another.
 
-use delay_sim::scenario::{PANICS, Scenario};
+use delay_sim::{
+    scenario::{PANICS, Scenario},
+    wire::mix_bytes,
+};
 
 /// Stands for the result of a call that is blocked.
 pub(crate) const DOES_NOT_RETURN: &str = "(does not return)";
@@ -43,6 +46,12 @@ impl Mismatch {
     /// The racing calls whose results differ.
     pub fn wrong_racing_rows(&self) -> impl Iterator<Item = &Row> {
         self.rows[self.scenario.racing_slots()].iter().filter(|row| row.differs)
+    }
+
+    /// A number that is equal for two races whose wrong results are equal.
+    pub fn digest(&self) -> u64 {
+        let differing = self.rows.iter().filter(|row| row.differs);
+        differing.flat_map(|row| [&row.raced, &row.serial]).fold(0, mix_bytes)
     }
 
     pub(crate) fn has_panic(&self) -> bool {

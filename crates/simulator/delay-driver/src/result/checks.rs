@@ -91,6 +91,8 @@ pub(crate) enum Remark {
     Open(String),
     /// The test can pass, with this sentence as a footnote.
     Note(String),
+    /// The same with a list of what the sentence applies to. A run gathers the lists of all tests in one footnote.
+    NoteOn(String, Vec<String>),
     /// Only `-v` shows this.
     Detail(String),
 }
@@ -184,7 +186,7 @@ impl Account<'_> {
                 row.add(Detail, races.claims.iter().chain(&races.lines));
                 row.add(Open, &races.doubts);
             }
-            Check::Children => row.add(Note, self.real_children()),
+            Check::Children => row.remarks.extend(self.real_children()),
             Check::Needs => row.add(Note, driver.granted.iter().filter_map(|need| need.row().note)),
             Check::Conditions => {
                 let is_exhausted = survey.searches().all(|searched| searched.sampler.is_exhausted());
@@ -208,14 +210,13 @@ impl Account<'_> {
     }
 
     /// Says that child processes were not explored, and why.
-    fn real_children(self) -> Option<String> {
+    fn real_children(self) -> Option<Remark> {
         let Survey { first, requested, .. } = self.survey;
         // If the test has fallen back on real child processes, a separate note says why.
         let is_granted = self.driver.granted.iter().any(|need| matches!(need, Need::RealChildren(_)));
         let reasons: Vec<_> = first.values(Fact::HasChildren).filter(|_| !is_granted).take(REASONS_MAX).collect();
         let memory = if requested.checks_memory() { ", nor was their memory checked" } else { "" };
-        let reasons = if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
-        first.has(Fact::HasChildren).then(|| format!("{CHILDREN}{memory}{reasons}"))
+        first.has(Fact::HasChildren).then(|| Remark::NoteOn(format!("{CHILDREN}{memory}"), reasons))
     }
 
     fn baseline(self, row: &mut Row) {

@@ -56,6 +56,11 @@ impl Statement {
                     limits.push(LimitKind::Remark.of(&note));
                     lines.push(note);
                 }
+                Remark::NoteOn(note, cases) => {
+                    let limit = Limit { cases, ..LimitKind::Remark.of(note) };
+                    lines.push(limit.sentence());
+                    limits.push(limit);
+                }
                 Remark::Detail(line) => lines.push(line),
             }
         }

@@ -12,7 +12,7 @@ use crate::{
     },
     real::{
         descriptor,
-        files::{self, descriptor_path, own_file},
+        files::{self, descriptor_path, narrate_result, own_file},
         placeholders,
     },
     scheduler::{
@@ -20,7 +20,7 @@ use crate::{
         node_clock::{NodeClock, deadline_after},
     },
     turns::{Sim, conflicts},
-    wire::{End, Kind, SOCKETS},
+    wire::{End, FileAction, Kind, SOCKETS},
 };
 use libc::{c_ulong, itimerspec};
 
@@ -104,7 +104,10 @@ impl Descriptor<'_> {
             }
             libc::S_IFSOCK | libc::S_IFIFO => _ = self.sim.before_socket_use(),
             // Other threads can notice the close of a file only if that releases a lock.
-            _ if is_locked => self.sim.before_file_use(Use::Write, || descriptor_path(fd)),
+            _ if is_locked => {
+                self.sim.before_file_use(Use::Write, || descriptor_path(fd));
+                narrate_result(self.sim.scheduler, FileAction::Unlocks, 0);
+            }
             _ => {}
         }
         if self.sim.programs.are_in_use() {

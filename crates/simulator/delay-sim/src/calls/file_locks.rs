@@ -7,9 +7,10 @@ use crate::{
     machine::errno::errno,
     real::{
         descriptor,
-        files::{descriptor_path, narrate_file_change},
+        files::{descriptor_path, narrate_file_change, narrate_result},
     },
     scheduler::Wait,
+    wire::FileAction,
 };
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,7 +29,8 @@ impl Descriptor<'_> {
         narrate_file_change(self.sim.scheduler);
         let (inode, host) = (descriptor::identity(&self.sim.devices.kernel, fd).1.1, self.sim.scheduler.me().host);
         self.sim.devices.kernel.table().get_mut(fd).into_iter().for_each(|it| it.lock = None);
-        while attempt() != 0 {
+        let action = if request == LockRequest::Release { FileAction::Unlocks } else { FileAction::Locks };
+        while narrate_result(self.sim.scheduler, action, attempt()) != 0 {
             if request != LockRequest::Wait || errno() != libc::EWOULDBLOCK {
                 return -1;
             }

@@ -3,7 +3,7 @@
 use super::{
     buffers,
     descriptors::{Descriptor, expose, not_modelled},
-    paths::{before_lookup, is_own_link, read_link},
+    paths::{is_own_link, look_up, read_link},
 };
 use crate::{
     devices::{fault_points::Before, incident::Call},
@@ -15,11 +15,14 @@ use crate::{
     places::signatures::{Signature, flags_of_stream},
     real::{
         descriptor::{self, is_open},
-        files::{At, Change, Operation, Wording, descriptor_path, narrate_file_change, narrate_sync, resolve},
+        files::{
+            At, Change, Operation, Wording, descriptor_path, narrate_file_change, narrate_old_name, narrate_result,
+            narrate_sync, resolve,
+        },
         guard,
     },
     turns::{Sim, conflicts::touch_file, incident::Faults},
-    wire::Fact,
+    wire::{Fact, FileAction},
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
 use std::{ffi::CStr, path::Path, ptr};
@@ -66,6 +69,8 @@ impl Name<'_> {
             flags,
             || call(name),
         );
+        let action = if flags & libc::O_TRUNC == 0 { FileAction::Other } else { FileAction::Truncates };
+        narrate_result(self.sim.scheduler, action, fd);
         if fd >= 0
             && flags & libc::O_CREAT != 0
             && let Some(date) = self.sim.epochs.file_date(self.sim.scheduler)
@@ -102,11 +107,13 @@ impl Name<'_> {
         self.sim.before_file_change(|| resolve(name));
         for old in old {
             self.touch_changed(*old);
+            narrate_old_name(self.sim.scheduler, || resolve(*old));
         }
-        match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
+        let result = match operation.may_fail(self.sim.scheduler, &mut self.sim.devices.fault_points, &resolve(name)) {
             Ok(()) => self.sim.files.change_names(self.sim.scheduler, &[old, &[name]].concat(), wording, call),
             Err(errno) => fail(errno),
-        }
+        };
+        narrate_result(self.sim.scheduler, if old.is_empty() { FileAction::Other } else { FileAction::Renames }, result)
     }
 
     /// # Safety
@@ -163,7 +170,8 @@ unsafe fn expose_if_listed(sim: &mut Sim, path: *const c_char) {
 
 impl Descriptor<'_> {
     fn read_at(&mut self, call: impl FnOnce() -> isize) -> isize {
-        self.sim.before_file_read(self.fd).map_or_else(fail, |()| call())
+        let result = self.sim.before_file_read(self.fd).map_or_else(fail, |()| call());
+        narrate_result(self.sim.scheduler, FileAction::Reads, result)
     }
 
     /// Writes the parts of `message` to a file, at `offset` or else at its position. `flags` are those of `pwritev2`.
@@ -264,7 +272,10 @@ impl Descriptor<'_> {
         let flags = |sim: &Sim| write.flags | descriptor::flags(&sim.devices.kernel, fd);
         let is_synchronous = self.sim.devices.outages.disk_latency().is_some() && flags(self.sim) & libc::O_DSYNC != 0;
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
-        Faults::of(self.sim).on_disk(kind, |sim| Descriptor { sim, fd }.record_write(write, call))
+        Faults::of(self.sim).on_disk(kind, |sim| {
+            let result = Descriptor { sim, fd }.record_write(write, call);
+            narrate_result(sim.scheduler, FileAction::Writes, result)
+        })
     }
 
     /// Moves the offset in the table past the bytes that a `write` has `written`.
@@ -464,8 +475,7 @@ wrap! {
     }
 
     fn statx(sim, directory: i32, path: *const c_char, flags: i32, mask: u32, status: *mut libc::statx) -> i32 as Statx {
-        before_lookup(sim, (directory, path));
-        let result = statx::real(directory, path, flags, mask, status);
+        let result = look_up(sim, (directory, path), || statx::real(directory, path, flags, mask, status));
         if result == 0 && let Some(date) = sim.epochs.file_date(sim.scheduler) {
             sim.epochs.file_times.translate(&mut *status, date);
             if !sim.scheduler.is_incident && frames::site().is_direct() { sim.scheduler.facts.learn(Fact::ReadsFileTimes); }
@@ -535,7 +545,9 @@ wrap! {
     fn opendir(sim, path: *const c_char) -> *mut libc::DIR as Opendir {
         sim.before_looking_at_files(|| resolve((AT_FDCWD, path)));
         expose_if_listed(sim, path);
-        libc::opendir(path)
+        let directory = libc::opendir(path);
+        narrate_result(sim.scheduler, FileAction::Other, if directory.is_null() { -1 } else { 0 });
+        directory
     }
 
     fn copy_file_range(sim, from: i32, at: *mut i64, to: i32, offset: *mut i64, length: usize, flags: u32) -> isize {

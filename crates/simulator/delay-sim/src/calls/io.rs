@@ -7,13 +7,14 @@ use crate::{
     machine::errno::{answer, fail},
     real::{
         descriptor::{self, at_once},
-        files::descriptor_path,
+        files::{descriptor_path, narrate_result},
     },
     scheduler::programs::TEST,
     turns::{
         Sim,
         conflicts::{before_pipe_use, touch_pipe},
     },
+    wire::FileAction,
 };
 use libc::{c_void, iovec, msghdr, sockaddr};
 
@@ -42,9 +43,9 @@ impl Descriptor<'_> {
             libc::S_IFSOCK => return Transfer::begin(self.sim, fd, 0).receive(&mut buffers::message(parts, count)),
             libc::S_IFREG => {
                 if let Err(errno) = self.sim.before_file_read(fd) {
-                    return fail(errno);
+                    return narrate_result(self.sim.scheduler, FileAction::Reads, fail(errno));
                 }
-                let read = libc::readv(fd, parts, count);
+                let read = narrate_result(self.sim.scheduler, FileAction::Reads, libc::readv(fd, parts, count));
                 self.sim.devices.kernel.table().advance(fd, read);
                 return self.sim.outside.delivered_rechecking(self.sim.scheduler, &mut self.sim.devices.kernel, read);
             }

@@ -6,11 +6,11 @@ use crate::{
     machine::errno::{fail, set_errno},
     memory::KERNEL,
     real::{
-        files::{At, descriptor_path, resolve},
+        files::{At, descriptor_path, narrate_result, resolve},
         guard::{self, executables},
     },
     turns::Sim,
-    wire::Fact,
+    wire::{Fact, FileAction},
 };
 use libc::c_char;
 use std::{
@@ -52,25 +52,29 @@ guard! {
     Fchownat [fchownat] (directory: i32, path: *const c_char, a: usize, b: usize, flags: i32 => i32);
 }
 
-/// The step before a call that reads the metadata of a `name`.
+/// Takes a step, and makes a `call` that reads the metadata of a `name`.
 ///
 /// # Safety
 /// The path of the name is null or a C string.
-pub(super) unsafe fn before_lookup(sim: &mut Sim, name @ (directory, path): At) {
+pub(super) unsafe fn look_up<T: Copy + TryInto<u64>>(
+    sim: &mut Sim,
+    name @ (directory, path): At,
+    call: impl FnOnce() -> T,
+) -> T {
     // std first asks with a null path whether the kernel has `statx`. An empty path stands for the open file `directory`.
     sim.before_looking_at_files(|| match path.as_ref() {
         None => PathBuf::new(),
         Some(0) => descriptor_path(directory),
         Some(_) => resolve(name),
     });
+    narrate_result(sim.scheduler, FileAction::LooksUp, call())
 }
 
 wrap! {
     @kernel
 
     fn access(sim, path: *const c_char, mode: i32) -> i32 as Stat {
-        before_lookup(sim, (libc::AT_FDCWD, path));
-        access::real(path, mode)
+        look_up(sim, (libc::AT_FDCWD, path), || access::real(path, mode))
     }
 
     fn eaccess(sim, path: *const c_char, mode: i32) -> i32 as Stat {
@@ -82,14 +86,12 @@ wrap! {
     }
 
     fn faccessat(sim, directory: i32, path: *const c_char, mode: i32, flags: i32) -> i32 as Fstatat {
-        before_lookup(sim, (directory, path));
-        faccessat::real(directory, path, mode, flags)
+        look_up(sim, (directory, path), || faccessat::real(directory, path, mode, flags))
     }
 
     fn readlinkat(sim, directory: i32, path: *const c_char, buffer: *mut c_char, size: usize) -> isize as Readlinkat {
         if directory == libc::AT_FDCWD { return sim.as_program(|| files::readlink(path, buffer, size)); }
-        before_lookup(sim, (directory, path));
-        readlinkat::real(directory, path, buffer, size)
+        look_up(sim, (directory, path), || readlinkat::real(directory, path, buffer, size))
     }
 }
 
@@ -105,9 +107,9 @@ unsafe fn status_of(name @ (directory, path): At, status: usize, flags: i32) -> 
         ) as i32
     };
     let Some(mut sim) = Sim::enter() else { return call() };
-    before_lookup(&mut sim, name);
+    let result = look_up(&mut sim, name, call);
     sim.memory.synchronise(KERNEL);
-    call()
+    result
 }
 
 /// Defines `stat` and its relatives. Before 2.33, glibc does not export them, so these make the system call themselves.

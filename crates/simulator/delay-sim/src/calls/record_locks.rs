@@ -10,12 +10,13 @@ use crate::{
     machine::errno::{errno, fail},
     real::{
         descriptor,
-        files::{self, descriptor_path, narrate_file_change},
+        files::{self, descriptor_path, narrate_file_change, narrate_result},
         guard,
         programs::Programs,
     },
     scheduler::Wait,
     turns::Sim,
+    wire::FileAction,
 };
 use libc::flock;
 use std::{fs::File, iter, os::fd::IntoRawFd as _};
@@ -94,7 +95,10 @@ fn attempt(sim: &mut Sim, fd: i32, command: i32, argument: &mut flock) -> Option
         return Some(0);
     }
     narrate_file_change(sim.scheduler);
-    if call(hidden, libc::F_OFD_SETLK, &mut range) {
+    let action = if i32::from(range.l_type) == libc::F_UNLCK { FileAction::Unlocks } else { FileAction::Locks };
+    let succeeds = call(hidden, libc::F_OFD_SETLK, &mut range);
+    narrate_result(sim.scheduler, action, if succeeds { 0 } else { -1 });
+    if succeeds {
         return Some(sim.made_room(false, false, 0));
     }
     if command == libc::F_SETLK || errno() != libc::EAGAIN {
@@ -126,6 +130,7 @@ pub(super) fn release(sim: &mut Sim, fd: i32) {
     if sim.programs.all[me].resources.record_locks.contains_key(&file) {
         sim.before_file_use(Use::Write, || descriptor_path(fd));
         narrate_file_change(sim.scheduler);
+        narrate_result(sim.scheduler, FileAction::Unlocks, 0);
     }
     if let Some(hidden) = sim.programs.all[me].resources.record_locks.remove(&file) {
         files::close(sim.scheduler, &mut sim.devices.kernel, &sim.files.locks, hidden);

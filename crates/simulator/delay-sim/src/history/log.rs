@@ -1,7 +1,7 @@
 //! What happened in an execution.
 
 use super::origins::Origin;
-use crate::wire::{Addresses, Kind, Label, Relevance, ServerExchange, Site, mix};
+use crate::wire::{Addresses, FileCall, Kind, Label, Relevance, ServerExchange, Site, mix};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Later operations are not kept, but for a few after each deviation.
@@ -99,6 +99,7 @@ pub(crate) struct Log {
     /// By the index of their entry.
     pub(crate) texts: BTreeMap<usize, String>,
     pub(crate) exchanges: BTreeMap<usize, ServerExchange>,
+    pub(crate) file_calls: BTreeMap<usize, FileCall>,
     /// The events that the checks of memory have added in hindsight, each with the index of the entry that it precedes, and its text.
     pub(crate) evidence: Vec<(usize, Entry, String)>,
     /// The entry of the running process's last step in this turn, if it could have been delayed there.
@@ -196,5 +197,6 @@ impl Log {
         self.entries.truncate(last + REPEATED_MAX);
         self.texts.split_off(&self.entries.len());
         self.exchanges.split_off(&self.entries.len());
+        self.file_calls.split_off(&self.entries.len());
     }
 }

@@ -179,6 +179,16 @@ impl Places {
         let relative = path.strip_prefix(&self.workspace).ok().filter(|it| !it.as_os_str().is_empty());
         relative.unwrap_or(path).display().to_string().replace(char::is_control, " ")
     }
+
+    /// The same for a `path` that may lie in the test's `TMPDIR`. Such a path is shown from the directory that the test has made there,
+    /// since the name of that directory is mostly random.
+    pub fn shown_to_test(&self, path: &Path) -> String {
+        let Ok(below) = path.strip_prefix(&self.scratch) else { return self.shown(path) };
+        match below.iter().count() {
+            0 | 1 => "$TMPDIR".to_owned(),
+            names => self.shown(&below.iter().skip(if names == 2 { 1 } else { 2 }).collect::<PathBuf>()),
+        }
+    }
 }
 
 /// Replaces the prefix `from` of a `path` by `to`. Unlike `Path::join`, this adds no trailing slash if the path equals `from`.

@@ -326,3 +326,11 @@ fn places_and_paths_survive_their_encodings() {
     assert!((0..bytes.len()).all(|length| Places::parse(&bytes[..length]).is_none()));
     assert_eq!(decode_path(&encode_path(&odd)), Some(odd));
 }
+
+#[test]
+fn a_path_is_shown_from_the_directory_of_the_test() {
+    let places = Places { workspace: "/shop".into(), scratch: "/tmp/run".into(), ..Places::default() };
+    let paths = ["/tmp/run/a", "/tmp/run/a/log", "/tmp/run/a/.tmpB/data/log", "/shop/data/log", "/etc/hosts"];
+    let shown = paths.map(|path| places.shown_to_test(path.as_ref()));
+    assert_eq!(shown, ["$TMPDIR", "log", "data/log", "data/log", "/etc/hosts"]);
+}

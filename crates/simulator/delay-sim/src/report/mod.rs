@@ -14,7 +14,7 @@ use crate::{
         log::{ENTRIES_MAX, Entry},
     },
     scheduler::{Scheduler, programs, sleepers},
-    wire::{End, Event, Fact, Kind, Reply, ServerExchange, Totals, mix},
+    wire::{End, Event, Fact, FileCall, Kind, Reply, ServerExchange, Totals, mix},
 };
 use offers::Offers;
 
@@ -122,9 +122,26 @@ fn events(scheduler: &mut Scheduler, devices: &Devices) -> Vec<Reply> {
         let task = origin.local_task.checked_sub(1).map_or_else(|| process.clone(), of_program);
         let (text, exchange, stack) =
             (text.cloned().unwrap_or_default(), exchange.cloned().unwrap_or_default(), origin.stack);
-        Event { kind, step, process, task, nth, label, visit, site, address, stack, exchange, text }
+        Event {
+            kind,
+            step,
+            process,
+            task,
+            nth,
+            label,
+            visit,
+            site,
+            address,
+            stack,
+            exchange,
+            file: FileCall::default(),
+            text,
+        }
     };
-    let logged = |(index, entry)| event(entry, log.texts.get(&index), log.exchanges.get(&index));
+    let logged = |(index, entry)| Event {
+        file: log.file_calls.get(&index).copied().unwrap_or_default(),
+        ..event(entry, log.texts.get(&index), log.exchanges.get(&index))
+    };
     let mut events: Vec<Event> = log.entries.iter().enumerate().map(logged).collect();
     devices.handlers.rename(&log.entries, &mut events);
     let mut evidence = Vec::from_iter(&log.evidence);

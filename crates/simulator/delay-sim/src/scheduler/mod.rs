@@ -75,6 +75,8 @@ pub(crate) struct Process {
     client_site: Site,
     /// True if the process is at the step before a call on a file.
     pub(crate) is_at_file_call: bool,
+    /// In a narrated execution, the index in the log of its last step on a named file.
+    pub(crate) file_step: Option<usize>,
     /// The schedule has delayed it in the middle of its work, and it has not had a turn since.
     pub(crate) is_delayed: bool,
     /// The task has taken the step before its next poll, and has had to wait there.

@@ -8,10 +8,10 @@ use crate::{
     machine::{errno::fail, frames},
     real::{
         descriptor::regular_file,
-        files::{Change, Operation, descriptor_path, narrate_file, narrate_file_change, narrate_sync},
+        files::{Change, Operation, descriptor_path, narrate_file, narrate_file_change, narrate_result, narrate_sync},
     },
     scheduler::programs::TEST,
-    wire::{FILES, Fault, Kind, Site},
+    wire::{FILES, Fault, FileAction, Kind, Site},
 };
 use std::{
     ops::Range,
@@ -101,7 +101,9 @@ impl Sim {
         call: impl FnOnce() -> i32,
     ) -> i32 {
         self.before_file_change(|| path.to_owned());
-        match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
+        let empties = matches!(change, (Range { start: 0, .. }, Change::Truncation(_)));
+        let action = if empties { FileAction::Truncates } else { FileAction::Other };
+        let result = match Operation::Resize.may_fail(self.scheduler, &mut self.devices.fault_points, path) {
             Ok(()) => {
                 let file = fd
                     .filter(|_| self.files.records(self.scheduler))
@@ -109,7 +111,8 @@ impl Sim {
                 self.files.change_contents(self.scheduler, &self.devices.kernel, (path, file), change, call)
             }
             Err(errno) => fail(errno),
-        }
+        };
+        narrate_result(self.scheduler, action, result)
     }
 
     /// Syncs some `bytes` of an inode, or all of it. Nothing has to reach the real disk.

@@ -33,8 +33,8 @@ pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HO
 pub use library::LibraryHook;
 pub use memory::Culprit;
 pub use reply::{
-    Candidate, Effect, Event, FILES, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS, ServerExchange, Taken, Totals,
-    WITHIN_CALL,
+    Candidate, Effect, Event, FILES, FileAction, FileCall, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS,
+    ServerExchange, Taken, Totals, WITHIN_CALL,
 };
 pub use schedule::{Deviation, ForcedSelect, Label, Limits, Pace, Schedule, Visit, delay};
 pub use settings::{Explorer, Fault, REVISION, Settings, Switch, parse_fault};

@@ -192,6 +192,36 @@ impl ServerExchange {
     pub const SQLITE: &str = "SQLite";
 }
 
+named! {
+    /// What a call does to a file, as far as a report tells calls apart.
+    #[derive(Default)]
+    FileAction {
+        #[default]
+        Other = "",
+        /// It only asks whether the file exists, or for its metadata.
+        LooksUp = "looks-up",
+        Truncates = "truncates",
+        Reads = "reads",
+        Writes = "writes",
+        /// The text of the event has both names.
+        Renames = "renames",
+        Locks = "locks",
+        Unlocks = "unlocks",
+    }
+}
+
+record! {
+    /// A call on a file, and its result.
+    #[derive(Copy, Default)]
+    FileCall ':' {
+        action: FileAction,
+        /// What the call has returned, such as a number of bytes.
+        value: u64,
+        /// `errno` if the call has failed, or else 0.
+        error: i32,
+    }
+}
+
 record! {
     /// Something that a task or thread did.
     Event '\t' {
@@ -211,6 +241,7 @@ record! {
         /// The number of a [`Reply::Stack`], from 1; or 0. An event that is no operation has the stack of the one before.
         stack: u32,
         exchange: ServerExchange,
+        file: FileCall,
         text: String,
     }
 }

@@ -11,6 +11,7 @@ mod errors;
 mod inodes;
 pub(crate) mod locks;
 pub(crate) mod mappings;
+mod narration;
 mod restore;
 pub(crate) mod shared;
 
@@ -28,13 +29,14 @@ use crate::{
     },
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Act, Activity, Addresses, FILES, Fact, Fault, ServerExchange, mix},
+    wire::{Act, Activity, Fact, Fault},
 };
 pub(crate) use errors::Operation;
 use inodes::Inodes;
 pub(crate) use inodes::{descriptor_of, descriptor_path};
 use libc::c_char;
 use locks::Locks;
+pub(crate) use narration::{narrate_file, narrate_file_change, narrate_old_name, narrate_result};
 use std::{
     collections::BTreeMap,
     env,
@@ -99,7 +101,7 @@ pub(crate) unsafe fn resolve((directory, path): At) -> PathBuf {
 
 /// The path at which a file is now, if `path` is the [`descriptor_path`] of that file.
 fn opened_path(path: &Path) -> Option<PathBuf> {
-    fs::read_link(path).ok().filter(|_| path.parent() == Some(Path::new("/proc/self/fd")))
+    (path.parent() == Some(Path::new("/proc/self/fd"))).then(|| fs::read_link(path).ok())?
 }
 
 /// The last part of a path, as a report shows it. The rest is often a temporary directory with a random name.
@@ -130,33 +132,6 @@ fn narrate_change<'s>(
     let activity = timeline.add(act, (call.host, call.host), &text());
     activity.site = call.site;
     Some(activity)
-}
-
-/// The running process has just taken the step before a call on the file at `path`, which may be empty.
-///
-/// A report names that file, and compares the order of the calls on it. The call counts as a read until [`narrate_file_change`].
-pub(crate) fn narrate_file(scheduler: &mut Scheduler, path: impl FnOnce() -> PathBuf) {
-    let Some(at) = file_step(scheduler) else { return };
-    let is_named = |path: &PathBuf| path.file_name().is_some() && path != Path::new("/dev/null");
-    let Some(name) = Some(path()).filter(is_named).map(|path| shown(&path)) else { return };
-    let topic = name.bytes().fold(scheduler.disk_host() as u64, |hash, byte| mix(hash, byte.into())) as u32;
-    let exchange = ServerExchange { topics: Addresses(vec![topic]), only_reads: true, ..ServerExchange::default() };
-    scheduler.history.log.exchanges.insert(at, exchange);
-    scheduler.history.log.texts.insert(at, name);
-}
-
-/// The call of [`narrate_file`] may change its file.
-pub(crate) fn narrate_file_change(scheduler: &mut Scheduler) {
-    if let Some(exchange) = file_step(scheduler).and_then(|at| scheduler.history.log.exchanges.get_mut(&at)) {
-        exchange.only_reads = false;
-    }
-}
-
-/// In a narrated execution, the index of the last entry of the log, if that is a step of the running process on a file.
-fn file_step(scheduler: &Scheduler) -> Option<usize> {
-    let entries = &scheduler.history.log.entries;
-    let last = entries.last().filter(|_| scheduler.limits.is_narrated)?;
-    ((last.process as usize, last.address) == (scheduler.current, FILES)).then(|| entries.len() - 1)
 }
 
 /// Adds the sync of one file, or of all, to the timeline of a node.

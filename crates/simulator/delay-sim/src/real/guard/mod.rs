@@ -107,6 +107,11 @@ pub(crate) fn canonical(path: &[u8]) -> Option<Result<PathBuf, i32>> {
     exempt(|| judge().filter(|judge| !path.is_empty() && judge.may_redirect(path))?.canonical(path))
 }
 
+/// An absolute `path` as a report shows it.
+pub(crate) fn shown(path: &Path) -> String {
+    judge().map_or_else(|| path.display().to_string(), |judge| judge.places.shown_to_test(path))
+}
+
 /// The path by which the test knows a `real` file.
 pub(crate) fn visible(real: PathBuf) -> PathBuf {
     match judge() {
