@@ -96,7 +96,9 @@ impl Job {
 pub(crate) struct Outputs {
     /// The directory below which the build has a directory for each profile.
     pub(crate) built: PathBuf,
-    /// The counterpart of that directory for the test binaries of `cargo test`.
+    /// The library that the build has linked into its binaries.
+    pub(crate) simulator: PathBuf,
+    /// The counterpart of the `built` directory for the test binaries of `cargo test`.
     pub(crate) for_tests: PathBuf,
     /// Its counterpart for binaries and examples.
     pub(crate) for_programs: PathBuf,

@@ -52,6 +52,7 @@ fn outputs<'a>(workspace: &Workspace, built: &Path, programs: impl Iterator<Item
     let cargos = |directory: &Path| directory.iter().chain(triple.iter().flat_map(|it| it.iter())).collect();
     Outputs {
         built: built.to_owned(),
+        simulator: PathBuf::new(),
         for_tests: cargos(workspace.build_directory()),
         for_programs: cargos(workspace.target_directory()),
         programs: programs.filter_map(|it| Some(it.executable.clone()?.into())).collect(),
@@ -130,7 +131,11 @@ pub(super) fn build(
         hot_crates: (kind == BuildKind::Ordinary).then(|| optimise::listed(directory)),
         libraries,
         executables,
-        outputs: Outputs { new_lockfile: lockfile.keep_if_new()?, ..outputs },
+        outputs: Outputs {
+            simulator: directory.join(rustc::LIBRARY),
+            new_lockfile: lockfile.keep_if_new()?,
+            ..outputs
+        },
         memory_hooks,
     })
 }

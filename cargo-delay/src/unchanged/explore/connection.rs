@@ -61,6 +61,21 @@ impl Drop for Process {
     }
 }
 
+/// Starts a process without random addresses, which would seed some hashers. A container may forbid that, and the addresses are then
+/// equal within one search only.
+fn spawn_at_fixed_addresses(command: &mut Command) -> io::Result<Child> {
+    cfg_select! {
+        target_os = "linux" => {
+            use nix::sys::personality::{self, Persona};
+            let before = personality::get().and_then(|it| personality::set(it | Persona::ADDR_NO_RANDOMIZE));
+            let child = command.spawn();
+            _ = before.and_then(personality::set);
+            child
+        }
+        _ => { command.spawn() }
+    }
+}
+
 impl Connection {
     /// Starts the test binary, which stops before its `main`. `scratch` is the temporary directory of the run.
     pub(super) fn open(command: &mut Command, scratch: &Path) -> io::Result<(Process, Self)> {
@@ -68,7 +83,7 @@ impl Connection {
         let permissions = temporary.path().metadata()?.permissions();
         let output = temporary.path().with_extension("output");
         command.env("TMPDIR", temporary.path()).env(OUTPUT_ENV, &output);
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let mut child = spawn_at_fixed_addresses(command.stdin(Stdio::piped()).stdout(Stdio::piped()))?;
         let (requests, replies) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
         Ok((
             Process(child),

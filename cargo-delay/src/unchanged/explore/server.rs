@@ -28,7 +28,9 @@ use delay_formats::{
 use delay_sim::{
     access::ACCESS_ENV,
     places::PLACES_ENV,
-    wire::{Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, THREADS_MAX, executable::EXECUTABLES_ENV},
+    wire::{
+        Database, End, Fact, Limits, MAP_ENV, NODES_ENV, Schedule, THREADS_MAX, executable::EXECUTABLES_ENV, preload,
+    },
 };
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -94,6 +96,10 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
     // The map of the code describes only the ordinary binary.
     command.env(MAP_ENV, if binary == job.binary { &job.map } else { Path::new("") });
     let executables = job.executables.as_ref().map(|list| fast::executables(binary).unwrap_or_else(|| list.clone()));
+    let (padding, simulator) = (preload::padding(executables.as_deref()), &job.outputs.simulator);
+    if through.is_empty() && padding.iter().chain([simulator]).all(|library| preload::can_be_listed(library)) {
+        command.envs(preload::variables(padding, simulator.clone()));
+    }
     command.envs(executables.map(|list| (EXECUTABLES_ENV, list)));
     // With faults, any program that listens is a node too.
     let has_faults = !job.policy.settings.faults.is_empty();

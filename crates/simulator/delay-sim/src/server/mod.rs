@@ -24,14 +24,15 @@ use crate::{
     turns::{Sim, programs},
     wire::{
         ASSEMBLY_EXTENSION, End, FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule,
-        executable::{EXECUTABLES_ENV, Executable, PADDING_EXTENSION},
+        executable::{EXECUTABLES_ENV, Executable},
+        preload::{self, PRELOAD_ENV},
     },
 };
 use libc::c_char;
 use runner::Server;
 use std::{
     env,
-    ffi::{CStr, OsStr, OsString},
+    ffi::{CStr, OsStr},
     fs::{self, File},
     io::{self, BufRead as _, BufReader},
     mem,
@@ -39,12 +40,9 @@ use std::{
         fd::{AsFd as _, AsRawFd as _, IntoRawFd as _},
         unix::ffi::OsStrExt as _,
     },
-    path::Path,
+    path::{Path, PathBuf},
 };
 use watch::Board;
-
-/// Holds what `LD_PRELOAD` was, once the process has started anew.
-const PRELOAD_ENV: &str = "CARGO_DELAY_SIM_PRELOAD";
 
 #[used]
 #[unsafe(link_section = ".init_array")]
@@ -77,9 +75,9 @@ unsafe extern "C" fn start(_: i32, arguments: *const *const c_char) {
     }
 }
 
-/// A name of the `library` for `LD_PRELOAD`, in which spaces and colons separate the paths.
-fn preloadable(library: &Path) -> io::Result<OsString> {
-    if !library.as_os_str().as_bytes().iter().any(|byte| b" :".contains(byte)) {
+/// A name of the `library` that can stand in `LD_PRELOAD`.
+fn preloadable(library: &Path) -> io::Result<PathBuf> {
+    if preload::can_be_listed(library) {
         return Ok(library.into());
     }
     // SAFETY: the call takes no pointer. Unlike the original, the copy stays open across `exec`.
@@ -94,12 +92,10 @@ unsafe fn start_anew(arguments: *const *const c_char) -> io::Result<()> {
     let mut library: libc::Dl_info = mem::zeroed();
     libc::dladdr(start as *const _, &raw mut library);
     let simulator = preloadable(OsStr::from_bytes(CStr::from_ptr(library.dli_fname).to_bytes()).as_ref())?;
-    // The thread-locals of the padding have to follow those of the test binary, so that library comes first.
-    let list = env::var_os(EXECUTABLES_ENV).filter(|_| cfg!(target_arch = "x86_64"));
-    let padding = list.map(|list| preloadable(&Path::new(&list).with_extension(PADDING_EXTENSION))).transpose()?;
-    let before = env::var_os("LD_PRELOAD").unwrap_or_default();
-    env::set_var("LD_PRELOAD", [padding.unwrap_or_default(), simulator, before.clone()].join(&OsString::from(":")));
-    env::set_var(PRELOAD_ENV, before);
+    let padding = preload::padding(env::var_os(EXECUTABLES_ENV).as_deref().map(Path::new));
+    for (name, value) in preload::variables(padding.as_deref().map(preloadable).transpose()?, simulator) {
+        env::set_var(name, value);
+    }
     // Addresses seed some hashers. A container may forbid this; then they are equal within one search only.
     libc::personality((libc::personality(0xffff_ffff) | libc::ADDR_NO_RANDOMIZE) as u64);
     let program = std::ffi::CString::new(env::current_exe()?.as_os_str().as_bytes())?;

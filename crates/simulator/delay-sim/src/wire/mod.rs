@@ -14,6 +14,7 @@ pub mod hook;
 mod incident;
 mod library;
 mod memory;
+pub mod preload;
 mod reply;
 mod schedule;
 mod settings;
