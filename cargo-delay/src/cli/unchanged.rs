@@ -49,7 +49,7 @@ pub(crate) struct UnchangedArgs {
     pub(crate) faults: Vec<FaultBudget>,
     /// Search the whole suite for this long, after the build.
     ///
-    /// Each test first completes its baseline. The rest of the time goes mostly to the tests that reach places which few others do. Without
+    /// The baselines of all tests come first. The rest of the time goes mostly to the tests that reach places which few others do. Without
     /// this flag, the tests share about 20s beyond their first passes.
     #[arg(long, value_name = "TIME", value_parser = parse_milliseconds)]
     pub(crate) run_budget: Option<u64>,

@@ -137,7 +137,9 @@ async fn reads_its_own_past() {
     if fs::remove_file("../past").is_err() {
         fs::write("../past", "").unwrap();
     }
-    assert_eq!(*RUNS.lock().unwrap(), 0);
+    // Without a second task there would be only one schedule, which has nothing to differ from.
+    let runs = tokio::spawn(async { *RUNS.lock().unwrap() });
+    assert_eq!(runs.await.unwrap(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

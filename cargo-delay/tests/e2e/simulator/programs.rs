@@ -22,7 +22,7 @@ fn reports_say_what_happened_to_the_files(project: &Project) {
     explore_in(project, "--test all --samples 200 told::").ends_with(100).does_not_say("the same finding").says_each(
         &[
             "calls fs::read_to_string on `folder/page` (reads 4 bytes), at",
-            "(truncates it, writes 5 bytes)",
+            "(creates it, writes 5 bytes)",
             "fs::rename from `folder` to `shelf/folder` (fails: No such file or directory)",
             "3 failed",
         ],

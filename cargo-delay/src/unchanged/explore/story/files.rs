@@ -5,30 +5,36 @@ use delay_formats::numbers::count;
 use delay_sim::wire::{FILES, FileAction, FileCall};
 use std::io;
 
-/// What one of the `calls` of a line has done, unless the name of the called function says that already.
-fn effect(action: FileAction, calls: &[FileCall]) -> Option<String> {
-    let bytes = || count(calls.iter().filter(|it| it.action == action).map(|it| it.value).sum(), "byte");
+/// What the `calls` with this `action` have done to a `file`, unless the name of the called function says that already.
+fn effect(action: FileAction, file: &str, calls: &[(FileCall, &str)]) -> Option<String> {
+    let bytes = || count(calls.iter().filter(|(it, _)| it.action == action).map(|(it, _)| it.value).sum(), "byte");
     match action {
-        FileAction::Truncates => Some("truncates it".to_owned()),
+        FileAction::Creates => Some(format!("creates {file}")),
+        FileAction::Truncates => Some(format!("truncates {file}")),
         FileAction::Reads => Some(format!("reads {}", bytes())),
         FileAction::Writes => Some(format!("writes {}", bytes())),
-        FileAction::Locks => Some("takes its lock".to_owned()),
-        FileAction::Unlocks => Some("releases its lock".to_owned()),
+        FileAction::Locks => Some(format!("locks {file}")),
+        FileAction::Unlocks => Some(format!("unlocks {file}")),
         FileAction::Other | FileAction::LooksUp | FileAction::Renames => None,
     }
 }
 
-/// Such as "truncates it" and "writes 8 bytes". Only the last call's error counts, since functions like `create_dir_all` expect some.
-fn effects(calls: &[FileCall]) -> Vec<String> {
-    let mut effects = Vec::new();
-    for text in calls.iter().filter(|it| it.error == 0).filter_map(|it| effect(it.action, calls)) {
-        if !effects.contains(&text) {
-            effects.push(text);
-        }
+/// Such as "truncates it" and "writes 8 bytes". Each of the `calls` comes with the name of its file.
+///
+/// Only the last call's error counts, since functions like `create_dir_all` expect some.
+fn effects(calls: &[(FileCall, &str)]) -> Vec<String> {
+    let (has_one_file, mut effects) = (calls.iter().all(|(_, file)| *file == calls[0].1), Vec::new());
+    for (call, file) in calls.iter().filter(|(it, _)| it.error == 0) {
+        let text = effect(call.action, if has_one_file { "it" } else { file }, calls);
+        effects.extend(text.filter(|text| !effects.contains(text)));
     }
-    if let Some(&FileCall { error: error @ 1.., .. }) = calls.last() {
-        let message = io::Error::from_raw_os_error(error).to_string();
-        effects.push(format!("fails: {}", message.trim_end_matches(&format!(" (os error {error})"))));
+    if let Some(&(FileCall { error: code @ 1.., action, .. }, _)) = calls.last() {
+        let error = io::Error::from_raw_os_error(code);
+        effects.push(if action == FileAction::LooksUp && error.kind() == io::ErrorKind::NotFound {
+            "not found".to_owned()
+        } else {
+            format!("fails: {}", error.to_string().trim_end_matches(&format!(" (os error {code})")))
+        });
     }
     effects
 }
@@ -43,7 +49,7 @@ impl Line<'_> {
             None if first.text == last.text => format!(" on {}", first.text),
             None => format!(" on {} and {}", first.text, last.text),
         };
-        let effects = effects(&uses.iter().map(|it| it.file).collect::<Vec<_>>());
+        let effects = effects(&uses.iter().map(|it| (it.file, it.text.as_str())).collect::<Vec<_>>());
         if effects.is_empty() { names } else { format!("{names} ({})", effects.join(", ")) }
     }
 }
@@ -55,7 +61,8 @@ mod tests {
     use FileAction::{LooksUp, Other, Reads, Truncates, Writes};
 
     fn described(calls: &[(FileAction, u64, i32)]) -> String {
-        let calls: Vec<_> = calls.iter().map(|&(action, value, error)| FileCall { action, value, error }).collect();
+        let calls: Vec<_> =
+            calls.iter().map(|&(action, value, error)| (FileCall { action, value, error }, "`log`")).collect();
         effects(&calls).join(", ")
     }
 
@@ -67,5 +74,12 @@ mod tests {
             "truncates it, writes 6 bytes, fails: No space left on device"
         );
         assert_eq!(described(&[(Other, 0, 2), (Other, 0, 0)]), "");
+        assert_eq!(described(&[(LooksUp, 0, 2)]), "not found");
+    }
+
+    #[test]
+    fn a_line_with_two_files_says_which_one_it_truncates() {
+        let call = |action| FileCall { action, ..FileCall::default() };
+        assert_eq!(effects(&[(call(Other), "`log`"), (call(Truncates), "`copy`")]), ["truncates `copy`"]);
     }
 }

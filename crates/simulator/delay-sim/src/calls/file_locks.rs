@@ -30,9 +30,9 @@ impl Descriptor<'_> {
         let (inode, host) = (descriptor::identity(&self.sim.devices.kernel, fd).1.1, self.sim.scheduler.me().host);
         self.sim.devices.kernel.table().get_mut(fd).into_iter().for_each(|it| it.lock = None);
         let action = if request == LockRequest::Release { FileAction::Unlocks } else { FileAction::Locks };
-        while narrate_result(self.sim.scheduler, action, attempt()) != 0 {
+        while attempt() != 0 {
             if request != LockRequest::Wait || errno() != libc::EWOULDBLOCK {
-                return -1;
+                return narrate_result(self.sim.scheduler, action, -1);
             }
             if self.sim.devices.kernel.descriptors.iter().any(|(_, it)| it.lock.is_some_and(|lock| lock.inode == inode))
             {
@@ -42,6 +42,7 @@ impl Descriptor<'_> {
                 self.sim.give_way();
             }
         }
+        narrate_result(self.sim.scheduler, action, 0);
         if request != LockRequest::Release {
             self.sim
                 .devices

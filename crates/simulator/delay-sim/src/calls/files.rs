@@ -61,6 +61,11 @@ impl Name<'_> {
             self.touch_changed(name);
         }
         self.sim.crash_point(Before::FileCall);
+        let action = match self.sim.scheduler.me().file_step {
+            Some(_) if flags & libc::O_CREAT != 0 && !resolve(name).exists() => FileAction::Creates,
+            Some(_) if flags & libc::O_TRUNC != 0 => FileAction::Truncates,
+            _ => FileAction::Other,
+        };
         let fd = self.sim.files.open_file(
             self.sim.scheduler,
             &mut self.sim.devices.kernel,
@@ -69,7 +74,6 @@ impl Name<'_> {
             flags,
             || call(name),
         );
-        let action = if flags & libc::O_TRUNC == 0 { FileAction::Other } else { FileAction::Truncates };
         narrate_result(self.sim.scheduler, action, fd);
         if fd >= 0
             && flags & libc::O_CREAT != 0

@@ -96,13 +96,12 @@ fn attempt(sim: &mut Sim, fd: i32, command: i32, argument: &mut flock) -> Option
     }
     narrate_file_change(sim.scheduler);
     let action = if i32::from(range.l_type) == libc::F_UNLCK { FileAction::Unlocks } else { FileAction::Locks };
-    let succeeds = call(hidden, libc::F_OFD_SETLK, &mut range);
-    narrate_result(sim.scheduler, action, if succeeds { 0 } else { -1 });
-    if succeeds {
+    if call(hidden, libc::F_OFD_SETLK, &mut range) {
+        narrate_result(sim.scheduler, action, 0);
         return Some(sim.made_room(false, false, 0));
     }
     if command == libc::F_SETLK || errno() != libc::EAGAIN {
-        return Some(-1);
+        return Some(narrate_result(sim.scheduler, action, -1));
     }
     let (me, holder) =
         (sim.programs.running, conflict(hidden, range).and_then(|lock| holder(sim.programs, file, lock)));

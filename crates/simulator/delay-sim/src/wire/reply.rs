@@ -200,6 +200,7 @@ named! {
         Other = "",
         /// It only asks whether the file exists, or for its metadata.
         LooksUp = "looks-up",
+        Creates = "creates",
         Truncates = "truncates",
         Reads = "reads",
         Writes = "writes",

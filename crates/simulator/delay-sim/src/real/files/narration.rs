@@ -8,15 +8,23 @@ use crate::{
     scheduler::Scheduler,
     wire::{Addresses, FILES, FileAction, FileCall, ServerExchange, mix_bytes},
 };
-use std::path::{self, Path, PathBuf};
+use std::path::{self, Component, Path, PathBuf};
 
 /// The absolute path by which the test knows a file. `path` may be relative, or begin with that of a descriptor.
 ///
 /// Links are not resolved, because `realpath` would call `malloc` and so shift the program's later addresses.
 fn absolute(path: &Path) -> Option<PathBuf> {
     let below_descriptor = |start| moved(path, start, &opened_path(start)?);
-    guard::exempt(|| path.ancestors().find_map(below_descriptor).or_else(|| path::absolute(path).ok()))
-        .map(guard::visible)
+    let path = guard::exempt(|| path.ancestors().find_map(below_descriptor).or_else(|| path::absolute(path).ok()))?;
+    let mut direct = PathBuf::new();
+    for component in guard::visible(path).components() {
+        if component == Component::ParentDir {
+            direct.pop();
+        } else {
+            direct.push(component);
+        }
+    }
+    Some(direct)
 }
 
 /// The name of the file at `path` in a report, and the number by which the report finds the other calls on that file.
