@@ -54,6 +54,8 @@ pub(crate) struct Terminal<W> {
     footnotes: Footnotes,
     /// By the key of a cause, the name of the first test whose finding with that cause was shown.
     causes: BTreeMap<String, String>,
+    /// By the key of a cause, the first minor finding with the name of its test. These are shown at the end of the run.
+    minor_findings: BTreeMap<String, (String, Finding)>,
     columns: usize,
 }
 
@@ -75,6 +77,7 @@ impl<W: Write> Terminal<W> {
             has_searched: false,
             footnotes: Footnotes::default(),
             causes: BTreeMap::new(),
+            minor_findings: BTreeMap::new(),
             columns: usize::MAX,
         }
     }
@@ -145,9 +148,16 @@ impl<W: Write> Terminal<W> {
         self.notes(run, why)?;
         for finding in &run.story.findings {
             let cause = run.story.causes.get(&finding.title).filter(|_| self.verbosity != Verbosity::Verbose);
-            match cause.map(|key| self.causes.entry(key.clone()).or_insert_with(|| name(test)).clone()) {
-                Some(first) if first != name(test) => self.repeated_finding(finding, &first)?,
-                _ => self.finding(test, finding)?,
+            if let Some((key, true)) = cause.filter(|(key, _)| !self.causes.contains_key(key)) {
+                self.minor_findings.entry(key.clone()).or_insert_with(|| (name(test), finding.clone()));
+                self.brief_finding(finding, "a report on its cause follows below")?;
+                continue;
+            }
+            match cause.map(|(key, _)| self.causes.entry(key.clone()).or_insert_with(|| name(test)).clone()) {
+                Some(first) if first != name(test) => {
+                    self.brief_finding(finding, &format!("the same finding as in {first}, shown above"))?;
+                }
+                _ => self.finding(&name(test), finding)?,
             }
         }
         let prints = match status {
@@ -260,8 +270,8 @@ impl<W: Write> Terminal<W> {
     }
 
     /// One finding. Its report begins with its title, and ends with the command that replays it.
-    fn finding(&mut self, test: &Test, finding: &Finding) -> io::Result<()> {
-        writeln!(self.out, "\n{ERROR}--- FINDING:{ERROR:#} {} {ERROR}---{ERROR:#}", name(test))?;
+    fn finding(&mut self, test: &str, finding: &Finding) -> io::Result<()> {
+        writeln!(self.out, "\n{ERROR}--- FINDING:{ERROR:#} {test} {ERROR}---{ERROR:#}")?;
         self.report(&finding.report)?;
         writeln!(self.out)
     }
@@ -281,10 +291,10 @@ impl<W: Write> Terminal<W> {
         self.block(&lines.join("\n"))
     }
 
-    /// A finding that has been shown in full for the `first` test that had it.
-    fn repeated_finding(&mut self, Finding { title, replay, .. }: &Finding, first: &str) -> io::Result<()> {
+    /// A finding without its report. The `reference` says where that is.
+    fn brief_finding(&mut self, Finding { title, replay, .. }: &Finding, reference: &str) -> io::Result<()> {
         self.details(title)?;
-        writeln!(self.out, "{INDENT}the same finding as in {first}, shown above")?;
+        writeln!(self.out, "{INDENT}{reference}")?;
         writeln!(self.out, "{INDENT}replay it with: {replay}")
     }
 
@@ -327,6 +337,11 @@ impl<W: Write> Terminal<W> {
 
     /// The summary, and the failures once more.
     pub(crate) fn finish(&mut self, tests: &[Test], summary: &Summary, elapsed: Duration) -> io::Result<()> {
+        for (key, (test, finding)) in std::mem::take(&mut self.minor_findings) {
+            if !self.causes.contains_key(&key) {
+                self.finding(&test, &finding)?;
+            }
+        }
         let style = if summary.fails() { ERROR } else { GOOD };
         writeln!(self.out, "{}", "-".repeat(12))?;
         self.details(&self.footnotes.lines().join("\n"))?;

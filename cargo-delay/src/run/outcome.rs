@@ -52,8 +52,8 @@ pub(crate) struct Story {
     pub(crate) hot_crates: Vec<String>,
     /// Set if the postponed test only wants a part of the suite's further work.
     pub(crate) further: Option<Further>,
-    /// By the title of a finding, the key that findings with the same cause share.
-    pub(crate) causes: BTreeMap<String, String>,
+    /// By the title of a finding, the key that findings with the same cause share, and whether the finding is a minor one.
+    pub(crate) causes: BTreeMap<String, (String, bool)>,
     /// The names of the findings that `--accept-risks` writes for it.
     pub(crate) risks: BTreeSet<String>,
     /// The accepted findings that it has looked for, and whether it has found them.
@@ -131,7 +131,7 @@ impl Story {
                 (self.is_postponed, self.hot_crates, self.needs_fast_build) = (true, hot_crates, needs_fast_build);
             }
             Event::Failing(failing) => self.failing = Some(failing),
-            Event::Cause { title, key } => drop(self.causes.insert(title, key)),
+            Event::Cause { title, key, is_minor } => drop(self.causes.insert(title, (key, is_minor))),
             Event::Risk { name } => drop(self.risks.insert(name)),
             Event::Accepted { name, is_found } => drop(self.accepted.insert(name, is_found)),
             Event::Database { name, exists } => drop(self.databases.insert(name, exists)),

@@ -300,14 +300,22 @@ impl<'a> SettingsFile<'a> {
             return Ok(format!("no new risk was found, so {FILE} is unchanged"));
         }
         let path = self.workspace.root().join(FILE).into_std_path_buf();
-        let (mut entries, mut risks) = (Vec::new(), 0);
+        let (mut entries, mut risks, mut of_commands) = (Vec::new(), 0, BTreeSet::new());
         for ((binary_id, test), names) in tests {
+            // The finding of a command is about one line of code, whichever test reaches that line.
+            let (shared, own): (Vec<_>, Vec<_>) = names.iter().partition(|name| kind_of(name) == Risk::Commands.name());
+            of_commands.extend(shared);
+            risks += own.len() + usize::from(names.is_empty());
             // A delay test has not named its finding if it was killed, or has an older release of `delay-test`.
-            let setting =
-                if names.is_empty() { format!("accept = [\"{BEYOND_BOUND_RISK}\"]") } else { symptom::setting(names) };
+            let setting = match own[..] {
+                [] if names.is_empty() => format!("accept = [\"{BEYOND_BOUND_RISK}\"]"),
+                [] => continue,
+                _ => symptom::setting(own),
+            };
             entries.push(lines_to_paste(binary_id, test, &setting) + "\n");
-            risks += names.len().max(1) as u64;
         }
+        let risks = (risks + of_commands.len()) as u64;
+        entries.extend((!of_commands.is_empty()).then(|| lines_for_all_tests(&symptom::setting(of_commands)) + "\n"));
         let append = || {
             let before = if path.exists() { fs::read_to_string(&path)? } else { String::new() };
             let gap = if before.is_empty() {
@@ -362,6 +370,11 @@ impl<'a> SettingsFile<'a> {
         };
         relevant.filter(|entry| !tests.iter().any(|test| uses(entry, test))).map(sentence).collect()
     }
+}
+
+/// The entry that gives all tests the `setting`.
+pub(super) fn lines_for_all_tests(setting: &str) -> String {
+    format!("[[overrides]]\nfilter = 'all()'\n{setting}")
 }
 
 /// The entry that gives one test the `setting`.

@@ -4,6 +4,7 @@
 //! - [`directory_contents`] reads all files of a directory, for a race that changes files.
 //! - [`operations!`] generates such races from a list of a type's operations.
 //! - `RaceLayer` and `ServiceExt`, with the feature `tower`, show `--race-requests` the requests of any tower service.
+//! - [`check_command`] kills a closure, fills its disk and races it with a copy, and compares the files that it leaves.
 //! - [`crash_test`] cuts the power during a workload, and [`faults`] allows other faults.
 //! - The module `linearizability`, with the feature of that name, checks what the clients of a service have seen.
 //! - An [`invariant`] checks the values that tasks [`observe`], while the test runs.
@@ -11,6 +12,7 @@
 //!
 //! Under plain `cargo test`, all calls run one after another, and no fault happens.
 
+mod command;
 mod conditions;
 mod controls;
 mod crash_test;
@@ -30,6 +32,7 @@ mod scenario;
 #[cfg_attr(not(feature = "tower"), expect(dead_code, reason = "some functions are only for the layer"))]
 mod simulator;
 
+pub use command::check_command;
 pub use controls::{Fault, drift, end_faults, explore_from_here, faults, is_explored, limit_outages, skew};
 pub use crash_test::{Progress, crash_test};
 pub use directory::{DirectoryContents, directory_contents};

@@ -1,6 +1,6 @@
-//! The functions that the simulator exports. `crates/simulator/delay-sim/src/hooks/races.rs` describes them. In any other build they do nothing.
+//! The functions that the simulator exports. `crates/simulator/delay-sim/src/hooks/` describes them. In any other build they do nothing.
 
-use std::marker::PhantomData;
+use std::{ffi::c_void, marker::PhantomData};
 
 /// Borrowed bytes, as the simulator takes them.
 #[repr(C)]
@@ -36,6 +36,8 @@ macro_rules! exported {
 
 exported! {
     fn delay_sim_control(request: Slice<'_>, text: Slice<'_>) -> bool;
+    fn delay_sim_begin_command(run: extern "C" fn(*mut c_void) -> *mut c_void, work: *mut c_void) -> bool;
+    fn delay_sim_end_command() -> ();
     fn delay_sim_add_call(role: Slice<'_>, caller: usize, name: Slice<'_>, code: Slice<'_>) -> ();
     fn delay_sim_has_scenario() -> bool;
     fn delay_sim_skip_calls(first: usize, end: usize) -> usize;

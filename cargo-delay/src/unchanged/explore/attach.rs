@@ -49,6 +49,7 @@ impl Session {
             None
         });
         if let Some(debugger) = arguments.debugger().map_err(io::Error::other)? {
+            let schedule = self.driver.with_usual_messages(&schedule)?.unwrap_or(schedule);
             return Ok(self.debug(&debugger, &schedule, stop.map_or(0, |at| notes[at].step as u32))?);
         }
         self.step(&execution, &notes, stop.unwrap_or(notes.len()))?;

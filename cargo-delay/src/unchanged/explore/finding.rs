@@ -237,14 +237,18 @@ impl Session {
         if title != story.title() {
             report.rows[0] = Row::verbatim(&title);
         }
-        if let Some(key) = pair_key(found) {
-            self.emitter.send(Event::Cause { title: title.clone(), key });
+        let damage = found.execution.damage.as_ref().filter(|_| found.risks.contains(&Risk::Commands));
+        if let Some((damage, key)) = damage.zip(self.name(found)?) {
+            self.emitter.send(Event::Cause { title: title.clone(), key, is_minor: !damage.harm.loses_older_data() });
+        } else if let Some(key) = pair_key(found) {
+            self.emitter.send(Event::Cause { title: title.clone(), key, is_minor: false });
         // One crash point can leave many states of the disk.
         } else if let Some(cause) = story.cause(&self.job.path).filter(|_| !found.execution.has(Fact::Crashes)) {
             // A delay at one line can show several bugs, so two failures also need the same message, and two races the same outcome.
             let kind = if found.risks.is_empty() { title.clone() } else { found.risk_names() };
             let outcome = found.execution.mismatch.as_deref().map_or(0, Mismatch::digest);
-            self.emitter.send(Event::Cause { title: title.clone(), key: format!("{kind} {cause} {outcome}") });
+            let key = format!("{kind} {cause} {outcome}");
+            self.emitter.send(Event::Cause { title: title.clone(), key, is_minor: false });
         }
         self.emitter.send(Event::Finding(protocol::Finding { title, report, trace_path, replay }));
         Ok(())
@@ -269,7 +273,11 @@ impl Session {
     fn advice(&self, found: &Finding, names: &BTreeSet<&String>) -> String {
         let setting =
             if names.is_empty() { "expect = \"fail\"".to_owned() } else { symptom::setting(names.iter().copied()) };
-        let lines = settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, &setting);
+        let lines = if found.risks.contains(&Risk::Commands) {
+            settings_file::lines_for_all_tests(&setting)
+        } else {
+            settings_file::lines_to_paste(&self.job.binary_id, &self.job.path, &setting)
+        };
         let (file, kinds) = (settings_file::FILE, found.risk_names());
         if names.is_empty() {
             return format!("until it is fixed, these lines in {file} make it a known failure:\n{lines}");

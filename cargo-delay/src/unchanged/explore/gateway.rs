@@ -156,7 +156,7 @@ impl<'a> Gateway<'a> {
 
     /// If the test has races, learns from its default schedule which databases later executions must not leave behind.
     pub(super) fn learn_databases(&mut self, schedule: &Schedule, execution: &Execution) -> io::Result<()> {
-        let is_default = schedule.settings.scenario.is_none() && schedule.deviations.is_empty();
+        let is_default = !schedule.settings.is_generated() && schedule.deviations.is_empty();
         let has_races = schedule.settings.has(Switch::RaceRequests) || !execution.callables.is_empty();
         if self.knows_databases || !is_default || !has_races || !has_used_server_to_the_end(execution) {
             return Ok(());

@@ -57,6 +57,7 @@ impl Session {
             return Ok(missing.map(|missing| PinState::Dormant { missing }));
         };
         let (event, has_remains) = match missing {
+            Missing::Race if incident.schedule.settings.trial.is_some() => ("the command".to_owned(), false),
             Missing::Race => match &incident.calls[..] {
                 [] => ("the race".to_owned(), false),
                 calls => (format!("the race of {}", calls.join(" and ")), false),

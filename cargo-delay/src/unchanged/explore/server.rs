@@ -189,7 +189,9 @@ impl Server {
         execution.shortcuts.extend(execution.has(Fact::IsFromKeptStart).then_some(Shortcut::KeptStart));
         execution.shortcuts.extend(is_ahead.then_some(Shortcut::Cores));
         execution.shortcuts.extend((binary != self.job.binary).then_some(Shortcut::FastBuild));
-        let need = need_of_files.or_else(|| Need::of(&execution));
+        // A trial must have no real effect, and must not change how the test itself runs.
+        let is_allowed = |need: &Need| schedule.settings.trial.is_none() || matches!(need, Need::PrivateCopy(_));
+        let need = need_of_files.or_else(|| Need::of(&execution).filter(is_allowed));
         Ok((execution, need))
     }
 

@@ -5,10 +5,13 @@ use crate::suite::job::Job;
 use delay_binaries::names::Names;
 use delay_driver::execution::{Execution, Failure};
 use delay_formats::symptom::{of_message, of_statement};
-use delay_sim::wire::{Code, Event, Kind, MAIN};
+use delay_sim::wire::{Code, Command, Event, Kind, MAIN};
 
 /// The symptom of a narrated `execution`. The `expected` panics are those of a passing one.
 pub(super) fn symptom(names: &Names, job: &Job, execution: &Execution, expected: &[u32]) -> String {
+    if let Some(damage) = &execution.damage {
+        return of_damage(names, job, execution, damage.cause);
+    }
     let panics = || execution.events.iter().filter(|event| event.kind == Kind::Panic);
     let panic = match execution.unjoined_panic() {
         Some(caller) => panics().find(|event| event.site.caller == caller),
@@ -34,6 +37,15 @@ pub(super) fn symptom(names: &Names, job: &Job, execution: &Execution, expected:
 
 fn quote(job: &Job, place: &str) -> Option<String> {
     of_statement(job.root.as_ref(), place, &job.path)
+}
+
+/// The file and the statement of the `cause`. The name does not depend on the test, so that one entry can accept it for all.
+fn of_damage(names: &Names, job: &Job, execution: &Execution, cause: u32) -> String {
+    let place = names.frame(cause).line.clone().filter(|_| cause != 0);
+    let quoted = place.and_then(|place| {
+        Some(format!("{}: {}", place.rsplit_once(':')?.0, of_statement(job.root.as_ref(), &place, "")?))
+    });
+    quoted.unwrap_or_else(|| execution.commands.first().map_or_default(Command::name))
 }
 
 fn of_panic(names: &Names, job: &Job, execution: &Execution, panic: &Event) -> String {

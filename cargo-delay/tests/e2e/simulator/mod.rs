@@ -5,6 +5,8 @@ mod builds;
 mod causes;
 mod checks;
 mod clusters;
+#[cfg(target_arch = "x86_64")]
+mod commands;
 mod delay_bound;
 mod disk;
 mod exports;

@@ -13,7 +13,7 @@ const OWN_MALLOC: &str = "
     #[unsafe(no_mangle)] extern \"C\" fn malloc(bytes: usize) -> usize { unsafe { __libc_malloc(bytes) } }
     fn main() {}";
 
-fn project(name: &str) -> Project {
+pub(super) fn project(name: &str) -> Project {
     let testkit = format!("delay-testkit.path = '{}/testkit'", env!("CARGO_MANIFEST_DIR"));
     Project::without_delay(name, "", &format!("libc = '0.2'\ntempfile = '3'\n{testkit}"))
 }
@@ -39,12 +39,15 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
     let plain = project.cargo_test(&[], &["--test", "all", "--", "same::", "real::"]).ends_with(0).stdout;
     assert!(plain.contains("23 passed"), "{plain}");
 
-    explore_in(&project, "--test all --samples 60 same::").ends_with(0).does_not_say("for real").says_each(&[
-        "no_race_for_different_files: 60 schedules; sequential; 60 seeds",
-        "no_race_in_a_sequence: 60 schedules; sequential; 60 seeds",
-        "12 passed",
-    ]);
-    explore_in(&project, "--test all --samples 5 real::").ends_with(0).says_each(&[
+    explore_in(&project, "--test all --samples 60 --without commands same::")
+        .ends_with(0)
+        .does_not_say("for real")
+        .says_each(&[
+            "no_race_for_different_files: 60 schedules; sequential; 60 seeds",
+            "no_race_in_a_sequence: 60 schedules; sequential; 60 seeds",
+            "12 passed",
+        ]);
+    explore_in(&project, "--test all --samples 5 --without commands real::").ends_with(0).says_each(&[
         "the races inside them were not explored: `",
         "`sh` is none of the workspace's binaries",
         "were not simulated, because `probe` calls `fork`",
@@ -91,10 +94,16 @@ fn the_chapter_on_command_line_tools_quotes_what_its_tests_print() {
     let (chapter, project) = (include_str!("../../../../docs/guide/command-line-tools.md"), project("notes"));
     let blocks = |heading| first_block(chapter.split_once(heading).unwrap().1, "text");
     project.write("src/main.rs", blocks("# Command-line tools"));
-    project.write("tests/notes.rs", &["## Race", "## Cut", "## Kill"].map(blocks).concat());
+    project.write(
+        "tests/notes.rs",
+        &["## What an existing", "## Check", "## Race", "## Cut", "## Kill"].map(blocks).concat(),
+    );
     explore_in(&project, "--test notes --samples 200").ends_with(100).says(&quoted_output(chapter)).says_each(&[
         "missing: a sync of the file `notes`",
         "notes 2/main is killed by SIGKILL",
-        "3 failed",
+        "no serial order of call 1 and call 2 gives this outcome",
+        "the closure empties `notes` if it is killed",
+        "1 with a risk",
+        "4 failed",
     ]);
 }

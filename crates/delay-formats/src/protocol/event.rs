@@ -76,6 +76,9 @@ pub enum Event {
         title: String,
         /// Equal for findings with the same cause.
         key: String,
+        /// Other findings matter more, so the report of this one waits for the end of the run.
+        #[serde(default)]
+        is_minor: bool,
     },
     /// A risk that `--accept-risks` would add to the settings file.
     Risk {

@@ -7,13 +7,13 @@
 //! - [`result`] words the `PASS` or `OPEN` of a test without a failure.
 //! - [`phases`] runs all searches of a test: with random incidents, as it is written, and then under each harsher condition.
 //! - [`suite`] divides further work among the tests of a run.
-//! - [`races`] makes scenarios of the calls that a test only runs one after another.
+//! - [`races`] makes scenarios of the calls that a test only runs one after another, and tries its commands.
 //! - [`pins`] replays a saved schedule, and searches around it after an edit.
 //! - `judge` decides whether a failed execution counts, and names its finding.
 //! - [`survey`] runs the default schedule, and collects what the searches find.
 //! - [`search`] runs the schedules that the strategies choose, and minimises one that fails.
 //! - [`driver`] runs single schedules within a budget, and holds what all searches of a test share.
-//! - `oracle` compares the outcome of racing calls with those of their serial orders.
+//! - `oracle` compares the outcome of racing calls with those of their serial orders, and the files after a trial with those of clean runs.
 //! - [`risk`] lists the harsher conditions, and [`need`] what a test may have to be granted.
 //! - [`execution`] holds what the simulator reports about one schedule.
 

@@ -10,7 +10,7 @@
 //!    `cargo-delay/tests/unchanged/`. The program has to start a runtime or a second thread.
 
 use crate::execution::{Execution, Failure};
-use delay_sim::wire::{Fact, Settings, Switch};
+use delay_sim::wire::{Command, Fact, Settings, Switch};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -39,7 +39,7 @@ pub enum Search {
     Side,
     /// The condition holds for whole executions, in any search.
     Any,
-    /// The condition needs a scenario or an incident, so its switch means nothing to the other searches.
+    /// The condition needs a scenario, a trial or an incident, so its switch means nothing to the other searches.
     Generated,
 }
 
@@ -64,6 +64,14 @@ macro_rules! risks {
 }
 
 risks! {
+    Commands {
+        name: "commands",
+        help: "A command that changes files is killed, finds the disk full, or runs beside a copy of itself",
+        assumption: "the test lets its command run undisturbed, but a user's command can be killed, find the disk full, or run twice at once",
+        control: Control::OffWith(Switch::NoCommands),
+        search: Search::Generated,
+        occurs_in: |it| it.damage.is_some() && !it.commands.iter().any(Command::is_closure),
+    }
     Flavor {
         name: "flavor",
         help: "A test that was written for one thread runs on several, or the machine has 1 or 16 processors",

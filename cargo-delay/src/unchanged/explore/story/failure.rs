@@ -1,7 +1,7 @@
 //! Finds out how an execution has failed, and with which details.
 
 use super::{
-    NEEDS_VARIABLES, Story, outcome,
+    NEEDS_VARIABLES, Story, damage, outcome,
     page::Part,
     violation::{Explained, PANIC_IN, Violation, lines, without_duration},
 };
@@ -39,6 +39,7 @@ impl Story<'_> {
                 let mut lines = outcome::lines(mismatch.as_ref()?).into_iter();
                 return Some((Violation::Described(lines.next()?), lines.map(Part::from).collect()));
             }
+            (Failure::Damage, _) => return self.explain_damage(),
             (_, Some(panic)) => return Some(self.explain_panic(panic)),
             (Failure::DataRace, _) => return Some(self.data_race()),
             (Failure::FreedMemory | Failure::Signal(_) | Failure::NodeExit, _)
@@ -82,6 +83,7 @@ impl Story<'_> {
             _ if let Some(mismatch) = &self.execution.mismatch => {
                 (Violation::Described(outcome::title(mismatch)), Vec::new())
             }
+            _ if let Some(title) = damage::saved_title(self.execution) => (Violation::Described(title), Vec::new()),
             _ if !self.may_hold_secrets => return self.violations.clone(),
             Some(panic) => {
                 let message = format!("in {}", code_map::short_name(&self.names.frame(panic.site.caller).symbol));

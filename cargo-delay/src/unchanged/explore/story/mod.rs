@@ -6,6 +6,7 @@
 mod calls;
 mod causes;
 mod contention;
+mod damage;
 mod disk;
 mod failure;
 mod files;
@@ -85,7 +86,7 @@ impl<'a> Story<'a> {
         let cause = cause.filter(|cause| {
             execution.failure().is_some_and(|it| it != Failure::DataRace)
                 && Some(*cause) != last
-                && execution.mismatch.is_none()
+                && !execution.is_compared()
         });
         let calls = Calls::new(Rc::clone(&names), execution);
         let (mut lines, mut locks) = (lines::lines(&names, &calls, execution, events), HashMap::new());

@@ -14,7 +14,7 @@ use super::{
 };
 use delay_driver::{execution::Failure, search::contrast::Without};
 use delay_formats::report::Row;
-use delay_sim::wire::{Effect, Event, FILES, Fact, FileAction, Injection, Kind, SOCKETS, Schedule};
+use delay_sim::wire::{Effect, Event, FILES, Fact, FileAction, Injection, Kind, SOCKETS, Schedule, Trouble};
 use std::collections::{HashMap, HashSet};
 
 /// An access is compared with at most this many earlier ones to the same object.
@@ -61,8 +61,7 @@ fn without(faults: &[Injection]) -> String {
 impl<'a> Story<'a> {
     /// `schedule` is the failing one, and `other` that of the `passing` story.
     pub(crate) fn why(&self, schedule: &Schedule, passing: &Self, other: &Schedule) -> Why {
-        // A data race is its own explanation, and a schedule without that race only hides it.
-        if self.execution.failure() == Some(Failure::DataRace) {
+        if self.explains_itself() {
             return Why::default();
         }
         if other.settings.scenario.as_ref().is_some_and(|scenario| scenario.serial.is_some()) {
@@ -133,8 +132,15 @@ impl<'a> Story<'a> {
         };
         let is_in_set_up = |at: &usize| self.lines[*at].event.step <= self.set_up();
         let mut why = difference.filter(|why| !why.failing.iter().any(is_in_set_up)).unwrap_or_default();
-        why.rows.insert(0, Row::sentence("why: ", format!("the test passes {condition}")));
+        let outcome = if self.execution.damage.is_some() { "the files are right" } else { "the test passes" };
+        why.rows.insert(0, Row::sentence("why: ", format!("{outcome} {condition}")));
         why
+    }
+
+    /// A schedule without a data race only hides that race. The report of an interrupted command names the interruption already.
+    fn explains_itself(&self) -> bool {
+        self.execution.failure() == Some(Failure::DataRace)
+            || self.execution.runs.as_ref().is_some_and(|runs| runs.trouble != Trouble::Copy)
     }
 
     /// The `why:` of a cluster whose failure needs several faults. `without` says how the `schedule` ends without each of them.

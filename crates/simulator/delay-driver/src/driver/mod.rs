@@ -107,6 +107,8 @@ pub struct Driver<R: ?Sized = dyn Runner> {
     pub budget: Budget,
     /// The [price](Execution::price) of all executions so far.
     pub(crate) work: u64,
+    /// How many executions those are.
+    pub(crate) executions: u64,
     /// The first execution that passed. Its size and its panics are what is normal for the test.
     pub passing: Option<Rc<Execution>>,
     /// Set once a passing schedule has done something else when it was run again.
@@ -154,6 +156,7 @@ impl<R: Runner> Driver<R> {
             runner,
             budget,
             work: 0,
+            executions: 0,
             passing: None,
             divergence: None,
             outside: Outside::default(),
@@ -185,7 +188,7 @@ impl Driver {
 
     /// Runs a schedule, and judges its execution without comparing it with serial orders or excusing it.
     pub(crate) fn execute(&mut self, schedule: &Schedule, limits: Limits) -> Result<Execution, Halt> {
-        let (completed, start) = (self.with_usual_responses(schedule)?, self.runner.elapsed());
+        let (completed, start) = (self.with_usual_messages(schedule)?, self.runner.elapsed());
         let Self { shortcuts, runner, .. } = self;
         let runner =
             &mut |schedule: &Schedule, limits, allowed: &[Shortcut]| runner.run_quickly(schedule, limits, allowed);
@@ -211,7 +214,7 @@ impl Driver {
         {
             execution = run(Limits { watched, ..limits })?;
         }
-        self.work += execution.price();
+        (self.work, self.executions) = (self.work + execution.price(), self.executions + 1);
         execution.time = self.runner.elapsed().saturating_sub(start);
         name_requests(&mut execution, &schedule.settings, &mut |word| self.runner.is_constant(word));
         self.accepted.remove_panics(&mut execution);
@@ -223,6 +226,10 @@ impl Driver {
     /// Runs a schedule and judges its execution.
     pub(crate) fn run(&mut self, schedule: &Schedule, limits: Limits) -> Result<Rc<Execution>, Halt> {
         let mut execution = self.execute(schedule, limits)?;
+        if schedule.settings.trial.is_some() && execution.has(Fact::Raced) {
+            self.judge_trial(schedule, &mut execution)?;
+            return self.set_aside_if_excused(schedule, execution, false, limits);
+        }
         for Evaluation { place, name, held_after } in execution.evaluations() {
             let status = if held_after.is_some() { ConditionStatus::Held } else { ConditionStatus::NeverTrue };
             self.conditions.note(&name, &place, status);

@@ -1,5 +1,6 @@
 //! Holds what the simulator reports after running one schedule, and decides whether that execution has passed or failed.
 
+pub mod damage;
 pub mod mismatch;
 pub(crate) mod outcome;
 pub(crate) mod request_names;
@@ -7,6 +8,7 @@ pub mod secrets;
 pub(crate) mod signature;
 
 use crate::execution::{
+    damage::Damage,
     mismatch::{Mismatch, Severity},
     outcome::observed::Observations,
 };
@@ -14,8 +16,8 @@ use delay_formats::{memory::KILLED, numbers};
 use delay_sim::{
     scenario::{Call, Callable, Source},
     wire::{
-        Activity, Addresses, Candidate, Culprit, End, Evaluation, Event, Fact, FactName, Facts, Injection, Item,
-        LATENESS, Limits, MILLISECOND, Reply, Schedule, Settings, Switch, Taken, Totals, Value,
+        Activity, Addresses, Candidate, ChangedFile, Command, Culprit, End, Evaluation, Event, Fact, FactName, Facts,
+        Injection, Item, LATENESS, Limits, MILLISECOND, Reply, Runs, Schedule, Settings, Switch, Taken, Totals, Value,
     },
 };
 use std::{
@@ -64,6 +66,8 @@ pub enum Failure {
     Endless,
     /// No serial order of the racing calls has the same outcome.
     NotSerial,
+    /// The trial of a command has left other files than clean runs do.
+    Damage,
 }
 
 /// The verdict on one execution.
@@ -127,6 +131,13 @@ pub struct Execution {
     pub observations: Observations,
     /// The driver fills this in with [`Failure::NotSerial`].
     pub mismatch: Option<Box<Mismatch>>,
+    /// The commands that may have changed files. Only the first execution of a search says this. A trial has just its own command.
+    pub commands: Vec<Command>,
+    /// How the runs of a trial have ended, and the files that they have changed.
+    pub runs: Option<Runs>,
+    pub files: Vec<ChangedFile>,
+    /// The driver fills this in with [`Failure::Damage`].
+    pub damage: Option<Box<Damage>>,
     /// Empty unless the execution was narrated.
     pub events: Vec<Event>,
     /// The stacks of those events.
@@ -153,6 +164,9 @@ impl Execution {
                 Some(Reply::Stack(stack)) => execution.stacks.push(stack),
                 Some(Reply::Callable(callable)) => execution.callables.push(callable),
                 Some(Reply::Call(call)) => execution.calls.push(call),
+                Some(Reply::Command(command)) => execution.commands.push(command),
+                Some(Reply::File(file)) => execution.files.push(file),
+                Some(Reply::Runs(runs)) => execution.runs = Some(runs),
                 Some(Reply::Fact(fact)) => execution.facts.extend([fact]),
                 Some(Reply::End(end, text)) if end > execution.end => (execution.end, execution.end_text) = (end, text),
                 Some(Reply::Totals(totals)) => execution.totals = totals,
@@ -277,6 +291,11 @@ impl Execution {
         if let Outcome::Failed(failure) = self.outcome { Some(failure) } else { None }
     }
 
+    /// Whether its failure comes from a comparison with other executions, so that its panics are only consequences.
+    pub fn is_compared(&self) -> bool {
+        self.mismatch.is_some() || self.damage.is_some()
+    }
+
     pub(crate) fn severity(&self) -> Option<Severity> {
         self.mismatch.as_ref().map(|mismatch| mismatch.severity())
     }
@@ -339,10 +358,12 @@ impl Execution {
     /// Whether both executions have the same outcome and the same first panic, apart from the `expected_panics`.
     pub(crate) fn ends_like(&self, other: &Self, expected_panics: &[u32]) -> bool {
         let first_panic = |execution: &Self| execution.first_panic(expected_panics);
-        // After a race, the test's own assertions may fail too.
+        let cause = |execution: &Self| execution.damage.as_ref().map(|damage| damage.cause);
+        // After a race, the test's own assertions may fail too. A command may panic at a damaged file.
         self.outcome == other.outcome
             && self.severity() == other.severity()
-            && (self.mismatch.is_some() || first_panic(self) == first_panic(other))
+            && cause(self) == cause(other)
+            && (self.is_compared() || first_panic(self) == first_panic(other))
     }
 
     /// The `requested` schedule, with the incident or the deviations of a sweep that took place.

@@ -93,12 +93,22 @@ impl Secrets {
     /// because it may name the address or the path that the test needs.
     pub fn hide_in(&self, execution: &mut Execution) {
         let secrets = self.known_to(execution);
-        let Execution { taken, callables, calls, events, timeline, output, .. } = execution;
+        let Execution { taken, callables, calls, commands, runs, files, events, timeline, output, .. } = execution;
         hide_in_stream(output, &secrets);
         for activity in timeline.iter_mut().filter(|it| !it.bytes.0.is_empty()) {
             let mut bytes = activity.bytes.to_bytes();
             hide_in_stream(&mut bytes, &secrets);
             activity.bytes = Text::of_bytes(&bytes);
+        }
+        // These texts are cut at a fixed length, perhaps within a secret.
+        let contents = files.iter_mut().flat_map(|it| [&mut it.before, &mut it.halfway, &mut it.after]);
+        for Text(text) in contents.map(|it| &mut it.text).chain(runs.iter_mut().map(|it| &mut it.error)) {
+            let mut bytes = std::mem::take(text).into_bytes();
+            hide_in_stream(&mut bytes, &secrets);
+            *text = String::from_utf8_lossy(&bytes).into_owned();
+        }
+        for Text(text) in commands.iter_mut().map(|it| &mut it.words).chain(files.iter_mut().map(|it| &mut it.name)) {
+            hide_in_text(text, &secrets);
         }
         let narrated = events.iter_mut().map(|it| &mut it.text).chain(timeline.iter_mut().map(|it| &mut it.text.0));
         for text in narrated.chain(taken.iter_mut().map(|it| &mut it.text)) {

@@ -100,7 +100,7 @@ impl Driver {
         if kinds.is_empty() {
             return Ok(false);
         }
-        let symptom = if limits.is_narrated || execution.mismatch.is_some() {
+        let symptom = if limits.is_narrated || execution.is_compared() {
             self.symptom(schedule, execution)?
         } else {
             let Some(narrated) = self.narrate_again(schedule, execution, limits)? else { return Ok(false) };

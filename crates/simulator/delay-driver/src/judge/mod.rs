@@ -5,3 +5,4 @@ mod guards;
 mod rechecks;
 mod serial;
 mod set_aside;
+pub(crate) mod trials;

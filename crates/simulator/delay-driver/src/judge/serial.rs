@@ -50,8 +50,11 @@ impl Driver {
         Ok(self.oracle.requests.as_deref().unwrap_or_default())
     }
 
-    /// `schedule`, with the responses that the simulator needs if it races requests.
-    pub(crate) fn with_usual_responses(&mut self, schedule: &Schedule) -> Result<Option<Schedule>, Halt> {
+    /// `schedule`, with the messages that the simulator needs if it races requests or tries a command.
+    pub fn with_usual_messages(&mut self, schedule: &Schedule) -> Result<Option<Schedule>, Halt> {
+        if let Some(trial) = schedule.settings.trial {
+            return self.with_usual_input(schedule, trial).map(Some);
+        }
         let Some(scenario) = schedule.settings.scenario.as_ref().filter(|it| it.race == REQUESTS) else {
             return Ok(None);
         };

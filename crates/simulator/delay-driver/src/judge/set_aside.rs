@@ -9,7 +9,8 @@
 //!    in every schedule on several threads (`phases/mod.rs`). Or a serial order gives the outcome of the race (`serial.rs`), or the
 //!    failure is gone in real time (`rechecks.rs`). Or the test function's own read hangs only because a power cut closes no connection.
 //!
-//! Neither rule applies to a fatal signal, a use of freed memory or a data race, which are bugs under any condition.
+//! Neither rule applies to a fatal signal, a use of freed memory or a data race, which are bugs under any condition. Nor does either
+//! apply to the trial of a command, in which the test does not go on.
 
 use crate::{
     driver::{
@@ -34,7 +35,7 @@ impl Driver {
     ) -> Result<Rc<Execution>, Halt> {
         let failure = execution.failure().filter(|_| !schedule.settings.has(Switch::NoExcuses));
         let Some(failure) = failure else { return Ok(Rc::new(execution)) };
-        if matches!(failure, Failure::Signal(_) | Failure::FreedMemory | Failure::DataRace) {
+        if matches!(failure, Failure::Signal(_) | Failure::FreedMemory | Failure::DataRace | Failure::Damage) {
             let is_accepted = self.is_accepted(schedule, &execution, limits)?;
             return if is_accepted { self.pass_over(schedule, execution, limits) } else { Ok(Rc::new(execution)) };
         }

@@ -1,9 +1,11 @@
 //! Decides whether the outcome of racing calls is one that the calls also give in some *serial order*, one after another.
 //!
 //! Start with [`Oracle`] in this file. `comparison.rs` compares two outcomes, and `judge/serial.rs` runs the serial orders.
+//! `files.rs` makes the same decision for the files after the trial of a command.
 
 mod comparison;
 mod differences;
+pub(crate) mod files;
 mod masks;
 mod numbers;
 pub(crate) mod orders;
@@ -16,7 +18,7 @@ use crate::execution::{
 use comparison::{Comparison, Pair, RacingNumbers};
 use delay_sim::{
     scenario::{Callable, Scenario, Status, Tempo},
-    wire::MILLISECOND,
+    wire::{Command, MILLISECOND, Schedule},
 };
 use masks::Masks;
 use numbers::{Leeway, Numbers};
@@ -43,6 +45,10 @@ pub(crate) struct Oracle {
     pub(crate) masks: Masks,
     /// The test's HTTP requests, once its default schedule has reported them.
     pub(crate) requests: Option<Vec<Callable>>,
+    /// The test's commands under the seed that the latest trial has had.
+    pub(crate) commands: Option<(u64, Vec<Command>)>,
+    /// The clean trials of the latest command.
+    pub(crate) clean_trials: Vec<(Schedule, Rc<Execution>)>,
     /// The runs are those of the latest scenario.
     pub(crate) scenario: Scenario,
     pub(crate) runs: Vec<SerialRun>,

@@ -2,7 +2,8 @@
 //! it is written, on several threads, with other numbers of processors, with the memory checks, with a late task, and with forced yields.
 //!
 //! Each phase decides from the default execution whether it applies. After a risk, a phase starts again without that risk.
-//! All phases have their first pass, which completes the baseline, before any has its second. Generated races come between the passes.
+//! All phases have their first pass, which completes the baseline, before any has its second. Generated races and the trials of
+//! commands come between the passes.
 
 pub mod alone;
 pub(crate) mod incidents;
@@ -57,6 +58,8 @@ pub fn explore(driver: &mut Driver, survey: &mut Survey) -> Result<(), Stop> {
     if survey.is_postponed || driver.runner.is_interrupted() {
         return Ok(());
     }
+    races::commands::explore(driver, survey)?;
+    let may_wait = may_wait && survey.risks.is_empty();
     match driver.budget.share {
         None => run_phases(driver, survey, Pass::Second)?,
         Some(_) if may_wait && survey.has_baseline() => {}

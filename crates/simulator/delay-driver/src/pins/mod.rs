@@ -17,7 +17,7 @@ mod faults;
 use crate::{driver::Driver, execution::Execution, need::Halt, search::allowance};
 pub use alignment::Message;
 use anchors::DETOUR;
-use delay_sim::wire::{Deviation, Explorer, Fact, Injection, Label, Limits, Schedule, Settings, mix};
+use delay_sim::wire::{Deviation, Explorer, Fact, Injection, Label, Limits, Schedule, Settings, Trial, mix};
 use std::{
     collections::{BTreeMap, HashSet},
     io,
@@ -89,6 +89,9 @@ impl Incident {
             if raced.is_none_or(|raced| raced.iter().zip(&self.calls).any(|(call, name)| call.name.0 != *name)) {
                 return Some(Missing::Race);
             }
+        }
+        if settings.trial.is_some() && !exact.has(Fact::Raced) {
+            return Some(Missing::Race);
         }
         if let Some(index) = first_missing(self.schedule.injections(), exact) {
             return Some(Missing::Fault(index));
@@ -218,17 +221,24 @@ impl Search<'_> {
     /// Adds the variants without deviations.
     fn add_beginnings(&mut self) -> Result<(), Halt> {
         let Incident { schedule: Schedule { settings, seed, .. }, calls, .. } = self.incident;
-        let mut scenarios = vec![None];
+        let mut alike = vec![settings.clone()];
         if let Some(saved) = &settings.scenario {
             let serial = Schedule::new(Settings { scenario: None, ..settings.clone() }, *seed, Vec::new());
             let serial = self.execute(&serial, false, true)?;
-            scenarios = calls::scenarios_like(saved, calls, &serial.callables).into_iter().map(Some).collect();
+            let scenarios = calls::scenarios_like(saved, calls, &serial.callables).into_iter();
+            alike = scenarios.map(|scenario| Settings { scenario: Some(scenario), ..settings.clone() }).collect();
+        } else if let Some(saved) = settings.trial {
+            // The test may have gained or lost an earlier command.
+            let commands = self.driver.usual_commands(&self.incident.schedule)?.iter();
+            let mut trials: Vec<_> = commands.map(|it| Trial { command: it.number, ..saved }).collect();
+            trials.sort_by_key(|trial| trial.command.abs_diff(saved.command));
+            alike = trials.into_iter().map(|trial| Settings { trial: Some(trial), ..settings.clone() }).collect();
         }
-        for (scenario, rank) in scenarios.into_iter().zip(1..) {
+        for (settings, rank) in alike.iter().zip(1..) {
             let explorers = Explorer::ALL.iter().cycle().flat_map(|other| [settings.explorer, *other]);
             for (nth, explorer) in explorers.take(VARIANTS_MAX).enumerate() {
                 let seed = if nth == 0 { *seed } else { mix(*seed, nth as u64) >> u32::BITS };
-                let settings = Settings { explorer, scenario: scenario.clone(), ..settings.clone() };
+                let settings = Settings { explorer, ..settings.clone() };
                 let (schedule, distance) = (Schedule::new(settings, seed, Vec::new()), rank * (DETOUR * nth).max(1));
                 self.add(Variant { schedule, distance, placed: 0, is_faithful: true });
             }
@@ -248,7 +258,7 @@ impl Search<'_> {
             }
             self.note_other_failure((schedule.clone(), narrated));
         }
-        let lacks_race = schedule.settings.scenario.is_some() && !execution.has(Fact::Raced);
+        let lacks_race = schedule.settings.is_generated() && !execution.has(Fact::Raced);
         if lacks_race || execution.taken.len() < schedule.deviations.len() {
             return Ok(None);
         }

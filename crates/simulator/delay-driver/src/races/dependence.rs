@@ -83,7 +83,7 @@ pub(super) fn uses_short_value(
     if changes.0.is_empty() {
         return Ok(false);
     }
-    if let Some(mut probe) = driver.with_usual_responses(&schedule)?.filter(|_| !settings.has(Switch::EarlyRequest)) {
+    if let Some(mut probe) = driver.with_usual_messages(&schedule)?.filter(|_| !settings.has(Switch::EarlyRequest)) {
         for usual in probe.usual_messages[2 * first + 1..2 * second].iter_mut().step_by(2) {
             *usual = response(usual).map_or_default(|it| Text::of_bytes(&changes.apply(it)));
         }

@@ -3,7 +3,10 @@
 //!
 //! The default schedule of a test runs all calls serially, and reports what can be called. From that, this module makes
 //! *scenarios*, and gives each a search of its own. `judge/serial.rs` judges every execution of a scenario.
+//!
+//! `commands.rs` does the same for the commands of a test, which it also interrupts.
 
+pub(crate) mod commands;
 mod dependence;
 mod functions;
 mod lists;

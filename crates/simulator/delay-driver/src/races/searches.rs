@@ -18,10 +18,15 @@ use delay_sim::{
 /// A search of every single delay in one scenario ends after this many schedules.
 pub(super) const BOUNDED_SCHEDULES_MAX: u64 = 400;
 
-/// The settings of a search of a `scenario`. Nothing happens in it that could not happen to the serial orders.
-pub(super) fn settings_for(survey: &Survey, scenario: Scenario) -> Settings {
+/// The settings of the default schedule without any fault or risk, so that nothing happens that could not happen to a serial order.
+pub(super) fn undisturbed_settings(survey: &Survey) -> Settings {
     let settings = Risk::only(&[], &survey.default.settings.with(Switch::AsWritten)).without(Switch::RealTime);
-    Settings { scenario: Some(scenario), faults: Vec::new(), ..settings }
+    Settings { faults: Vec::new(), ..settings }
+}
+
+/// The settings of a search of a `scenario`.
+pub(super) fn settings_for(survey: &Survey, scenario: Scenario) -> Settings {
+    Settings { scenario: Some(scenario), ..undisturbed_settings(survey) }
 }
 
 pub(super) fn default_schedule(driver: &Driver, settings: &Settings) -> Schedule {

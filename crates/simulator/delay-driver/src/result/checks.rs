@@ -16,12 +16,12 @@ use crate::{
         random_incidents::{self, Undecided},
         strategies::Coverage,
     },
-    survey::Survey,
+    survey::{Survey, Tried},
 };
 use Remark::{Claim, Detail, Note, Open};
 use delay_formats::numbers::{count, grouped};
 use delay_sim::wire::{Fact, Fault, Switch};
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// A cluster that runs out of time with fewer incidents than this is `OPEN`.
 const INCIDENTS_MIN: u64 = 20;
@@ -40,6 +40,9 @@ const NO_INCIDENTS: &str = "no random incident ran, because the clock of a real 
                             follow its outages; end such work before the first `Node` starts";
 const NODES_WITHOUT_FAULTS: &str = "its nodes had no random faults; allow some with `faults` or --faults";
 const CHILDREN: &str = "child processes ran for real, so the races inside them were not explored";
+const NOT_TRIED: &str = "some commands that change files were not interrupted or raced";
+const PARTLY_TRIED: &str = "a long command was interrupted and raced at only some of its changes; \
+                            -v has the numbers, and a larger --budget tries more";
 const FILES_STAY: &str = "its changes to disposable paths or the target directory were real and were not reset, so a race to create those files can be missed";
 const OTHER_ALLOCATOR: &str = "heap memory was not checked, because the test has an allocator of its own; \
                                use the system's allocator in tests";
@@ -180,6 +183,7 @@ impl Account<'_> {
             Check::Risk(Risk::DataRace | Risk::WeakMemory) => {
                 self.searches(&mut row, &survey.memory, "with --check-memory, ", &Risk::MEMORY);
             }
+            Check::Risk(Risk::Commands) => self.commands(&mut row),
             // The rows of the baseline, of the incidents and of the requests cover these.
             Check::Risk(Risk::ShortIo | Risk::TaskPanics | Risk::Outages | Risk::Requests) => {}
             Check::Requests => {
@@ -206,6 +210,31 @@ impl Account<'_> {
             let causes = unknown.iter().map(|why| format!("with {machine}, under some schedules {why}"));
             row.add(if self.survey.is_denied(Risk::Flavor) { Open } else { Detail }, causes);
             row.add(Note, (!unknown.is_empty()).then_some(NO_VERDICT));
+        }
+    }
+
+    fn commands(self, row: &mut Row) {
+        let (mut tried, mut untried, mut reasons) = (0, 0, BTreeSet::new());
+        for (command, result) in &self.survey.commands.results {
+            match result {
+                Ok(Tried { line, is_partial }) => {
+                    tried += 1;
+                    row.add(Detail, [line]);
+                    row.add(Note, is_partial.then_some(PARTLY_TRIED));
+                }
+                Err(why) if command.is_closure() => {
+                    row.add(Open, [format!("the closure of `check_command` was not tried, because {why}")]);
+                }
+                Err(why) => {
+                    untried += 1;
+                    reasons.insert(format!("{}, because {why}", command.name()));
+                }
+            }
+        }
+        row.add(Claim, (tried > 0).then(|| format!("{} interrupted and raced", count(tried, "command"))));
+        if untried > 0 {
+            row.add(Claim, [format!("{} not tried", count(untried, "command"))]);
+            row.remarks.push(Remark::NoteOn(NOT_TRIED.to_owned(), reasons.into_iter().collect()));
         }
     }
 

@@ -65,13 +65,14 @@ impl Statement {
             }
         }
         lines.extend(one_thread_warning(survey).map(|it| it.to_string()).into_iter().chain(set_aside.lines()));
+        let has_generated = survey.races.schedules + survey.commands.schedules > 0;
         let pass = Summary {
             clauses: [counts.join(", ")].into_iter().chain(later_clauses(account)).collect(),
             limits,
-            is_sequential: is_sequential(survey) && survey.races.schedules == 0,
+            is_sequential: is_sequential(survey) && !has_generated,
             has_no_choice: (survey.as_written.is_none() || survey.seed_search().is_some())
                 && survey.multi_thread_search().is_none()
-                && survey.races.schedules == 0,
+                && !has_generated,
             has_only_failures: false,
         };
         let extent = if account.has_partial_baseline() { "partial" } else { "complete" };
@@ -131,7 +132,7 @@ fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<Strin
     let mut clauses: Vec<_> = driver.conditions.all_held().into_iter().collect();
     clauses.extend(survey.races.claims.iter().skip(1).cloned());
     // The remaining clauses would describe only the serial runs of the test.
-    if survey.races.schedules > 0 {
+    if survey.races.schedules > 0 || survey.commands.schedules > 0 && is_sequential(survey) {
         return clauses;
     }
     if account.has_partial_baseline() {

@@ -225,6 +225,25 @@ pub(crate) fn find_bounded_failure(
     Ok(searched)
 }
 
+/// Looks for a failure until the bound of `budget` is complete, or until it has done this much `work` and has its baseline. The baseline
+/// may take as much work again.
+pub(crate) fn find_failure_within(
+    driver: &mut Driver,
+    settings: Settings,
+    budget: &Budget,
+    work: u64,
+) -> Result<Searched, Halt> {
+    let stops = |_: &Driver, it: &Searched| {
+        let coverage = it.sampler.coverage();
+        coverage.complete.is_some_and(|bound| Some(bound.delays as u32) >= budget.max_delays)
+            || it.has_used_its_work() && (coverage.has_baseline() || it.work / 2 >= work)
+    };
+    let mut searched = Searched { work_max: work, ..Searched::for_failure(settings, budget) };
+    let time = driver.baseline_time_left();
+    search(driver, &mut searched, time, Overtime::Refused, Driver::is_new_failure, stops)?;
+    Ok(searched)
+}
+
 /// Looks for an execution that `is_wanted`, in at most this many `schedules`.
 pub fn find_execution(
     driver: &mut Driver,
@@ -285,8 +304,9 @@ fn search(
             searched.sampler.finish_baseline();
         }
         // A test may have thousands of scenarios with a few schedules each.
-        let is_checked =
-            schedules % DETERMINISM_CHECK_PERIOD == 2 && (schedules > 2 || requested.settings.scenario.is_none());
+        let is_checked = schedules % DETERMINISM_CHECK_PERIOD == 2
+            && (schedules > 2 || requested.settings.scenario.is_none())
+            && requested.settings.trial.is_none();
         if is_checked
             && !searched.has_used_its_work()
             && searched.has_time_for(left(driver), DETERMINISM_CHECK_EXECUTIONS)

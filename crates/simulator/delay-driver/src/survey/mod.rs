@@ -17,7 +17,7 @@ use crate::{
     },
 };
 use delay_formats::protocol::{Further, Pairs};
-use delay_sim::wire::{Fact, Schedule, Settings, Switch};
+use delay_sim::wire::{Command, Fact, Schedule, Settings, Switch};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     rc::Rc,
@@ -87,6 +87,23 @@ impl Races {
     }
 }
 
+/// What the trials of one command have covered.
+#[derive(Debug)]
+pub(crate) struct Tried {
+    /// For the details.
+    pub(crate) line: String,
+    /// The limit on work has left out some changes, or some racing lines.
+    pub(crate) is_partial: bool,
+}
+
+/// What has become of the commands of a test.
+#[derive(Default, Debug)]
+pub(crate) struct Commands {
+    pub(crate) schedules: u64,
+    /// An error says why its command was not tried.
+    pub(crate) results: Vec<(Command, Result<Tried, String>)>,
+}
+
 /// The results of a test's searches so far.
 #[derive(Default, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
@@ -110,6 +127,7 @@ pub struct Survey {
     /// The searches for data races and with stale reads, one for each flavor.
     pub(crate) memory: Vec<Searched>,
     pub(crate) races: Races,
+    pub(crate) commands: Commands,
     /// What has become of the pairs of its requests, if races are on.
     pub pairs: Option<Pairs>,
     /// The pairs of routes that are not to be raced.
@@ -180,7 +198,8 @@ impl Survey {
     pub(crate) fn schedules(&self) -> u64 {
         let incidents = self.incidents.as_ref().map_or(0, |it| it.samples);
         let searched = self.searches().map(Searched::schedules).sum::<u64>() + incidents;
-        searched.max(1) + self.processors.iter().map(Searched::schedules).sum::<u64>() + self.races.schedules
+        let generated = self.races.schedules + self.commands.schedules;
+        searched.max(1) + self.processors.iter().map(Searched::schedules).sum::<u64>() + generated
     }
 
     /// The risks that have ended the search for their kind.

@@ -25,7 +25,7 @@ use crate::{
         outside::children::{is_wait_over, stop},
     },
     scheduler::Wait,
-    turns::Sim,
+    turns::{Sim, trial},
     wire::{End, Fact, MILLISECOND},
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
@@ -85,6 +85,7 @@ impl Sim {
     /// # Safety
     /// `id` is null, or can be read after a `call` that returns 0.
     unsafe fn start_child(&mut self, id: *const i32, why: &str, call: impl FnOnce() -> i32) -> i32 {
+        trial::hinder(self, "it starts a real child process");
         self.scheduler.facts.push_new(Fact::HasChildren, &why.to_owned());
         programs::starts_foreign_child(self);
         self.before_child_use();

@@ -21,7 +21,7 @@ use crate::{
         },
         guard,
     },
-    turns::{Sim, conflicts::touch_file, incident::Faults},
+    turns::{Sim, conflicts::touch_file, incident::Faults, trial},
     wire::{Fact, FileAction},
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
@@ -60,9 +60,13 @@ impl Name<'_> {
             narrate_file_change(self.sim.scheduler);
             self.touch_changed(name);
         }
+        let is_new = || flags & libc::O_CREAT != 0 && !resolve(name).exists();
+        if trial::is_interruptible(self.sim) && (flags & libc::O_TRUNC != 0 || is_new()) {
+            trial::may_kill(self.sim);
+        }
         self.sim.crash_point(Before::FileCall);
         let action = match self.sim.scheduler.me().file_step {
-            Some(_) if flags & libc::O_CREAT != 0 && !resolve(name).exists() => FileAction::Creates,
+            Some(_) if is_new() => FileAction::Creates,
             Some(_) if flags & libc::O_TRUNC != 0 => FileAction::Truncates,
             _ => FileAction::Other,
         };
@@ -277,7 +281,12 @@ impl Descriptor<'_> {
         let is_synchronous = self.sim.devices.outages.disk_latency().is_some() && flags(self.sim) & libc::O_DSYNC != 0;
         let kind = if is_synchronous { Call::Sync } else { Call::Write };
         Faults::of(self.sim).on_disk(kind, |sim| {
-            let result = Descriptor { sim, fd }.record_write(write, call);
+            let position = |sim: &Sim| write.offset.unwrap_or_else(|| descriptor::position(&sim.devices.kernel, fd));
+            let offset = |sim: &Sim| (flags(sim) & libc::O_APPEND == 0).then(|| position(sim));
+            let result = match trial::writable_bytes(sim, fd, offset, write.length) {
+                0 if write.length > 0 => fail(libc::ENOSPC),
+                length => Descriptor { sim, fd }.record_write(Write { length, ..write }, call),
+            };
             narrate_result(sim.scheduler, FileAction::Writes, result)
         })
     }

@@ -52,6 +52,11 @@ impl Descriptor<'_> {
             libc::S_IFIFO => {
                 before_pipe_use(self.sim, fd, false);
                 let result = self.retry(libc::POLLIN, 0, |_| at_once(fd, || libc::readv(fd, parts, count)));
+                if let Ok(length @ 1..) = result {
+                    let pipe = || descriptor::identity(&self.sim.devices.kernel, fd).1;
+                    let bytes = || buffers::gather(&buffers::message(parts, count))[..length].to_vec();
+                    self.sim.programs.commands.reads_pipe(self.sim.scheduler.me().command, pipe, bytes);
+                }
                 if result == Ok(0) && self.sim.programs.are_in_use() {
                     self.sim.programs.drained_pipes.insert(descriptor::identity(&self.sim.devices.kernel, fd).1);
                 }
@@ -69,6 +74,9 @@ impl Descriptor<'_> {
     unsafe fn write(&mut self, parts: *const iovec, count: i32) -> isize {
         let (Sim { scheduler, devices, output, programs, .. }, number) = (&mut *self.sim, self.fd);
         let bytes = || buffers::gather(&buffers::message(parts, count));
+        if number == libc::STDERR_FILENO {
+            programs.commands.prints_error(bytes);
+        }
         if programs.is_test_output(number) {
             return output.print(scheduler, devices, number, &bytes());
         }

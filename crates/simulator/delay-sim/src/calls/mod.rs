@@ -64,7 +64,7 @@ mod record_locks;
 mod repeatable;
 mod signals;
 mod sockets;
-mod spawn;
+pub(crate) mod spawn;
 mod syscalls;
 mod temporary_files;
 mod threads;

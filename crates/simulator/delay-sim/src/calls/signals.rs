@@ -4,13 +4,14 @@ use super::programs::check_child_signal;
 use crate::{
     history::races::Use,
     machine::{errno::fail, frames},
-    real::programs::Programs,
+    real::{commands::DOES_NOT_END, programs::Programs},
     scheduler::programs::{self, TEST},
     turns::{
         Sim,
         conflicts::Subject,
         programs::{end_running, needs_real_process},
         signals::{self, SIGNAL_MAX, bits, name, real_action},
+        trial,
     },
     wire::{Fact, Kind, Relevance, SOCKETS},
 };
@@ -26,11 +27,14 @@ pub(super) fn kill(sim: &mut Sim, process: i32, signal: i32) -> Option<i32> {
     let targets: Vec<usize> = match (programs.with_id(process), programs.with_id(process.wrapping_neg())) {
         (Some(program), _) => vec![program],
         (_, Some(group)) => members(group),
-        _ if me == TEST => return None,
-        _ if process == Programs::id(TEST) => vec![TEST],
-        _ if process == 0 && programs.all[me].group != TEST => members(programs.all[me].group),
-        _ if process <= 0 => needs_real_process(sim, "sends a signal to a real process group"),
-        _ => return None,
+        _ if me != TEST && process == Programs::id(TEST) => vec![TEST],
+        _ if me != TEST && process == 0 && programs.all[me].group != TEST => members(programs.all[me].group),
+        _ if me != TEST && process <= 0 => needs_real_process(sim, "sends a signal to a real process group"),
+        _ if signal == 0 => return None,
+        _ => {
+            trial::hinder(sim, "it sends a signal to a real process");
+            return None;
+        }
     };
     if !(0..=SIGNAL_MAX).contains(&signal) {
         return Some(fail(libc::EINVAL));
@@ -46,6 +50,7 @@ pub(super) fn kill(sim: &mut Sim, process: i32, signal: i32) -> Option<i32> {
         if signal != 0 && program != me && sim.programs.all[program].status.is_none() {
             let target = if program == TEST { "the test" } else { &sim.programs.all[program].name };
             sim.scheduler.note(Kind::Note, frames::site(), 0, format!("sends {} to {target}", name(signal)));
+            sim.programs.commands.hinder(|it| it.program == Some(program), DOES_NOT_END);
             signals::send(sim, program, signal);
         }
     }

@@ -11,20 +11,27 @@ use crate::{
             executables::{self, candidates, is_executable, present_build},
         },
         programs::{FileAction, Program, Programs, Resources},
-        surroundings::{Strings, Surroundings, copy_strings, open_directory},
+        surroundings::{Strings, Surroundings, copy_strings, items, open_directory},
     },
     scheduler::programs::TEST,
-    turns::{Sim, memory::announce_checks, programs::needs_real_process, threads},
+    turns::{
+        Sim,
+        memory::announce_checks,
+        programs::needs_real_process,
+        threads,
+        trial::{self, Run},
+    },
     wire::{
-        Fact, MILLISECOND,
+        End, Fact, MILLISECOND,
         executable::{COPIES_MAX, Executable},
     },
 };
 use libc::{c_char, posix_spawn_file_actions_t, posix_spawnattr_t};
 use std::{
+    env,
     ffi::{CStr, OsStr},
     io,
-    os::unix::ffi::OsStrExt as _,
+    os::{fd::AsRawFd, unix::ffi::OsStrExt as _},
     path::{Path, PathBuf},
 };
 
@@ -74,10 +81,39 @@ impl Request {
             let addresses = loader::resolve(executable, |name, usual| imports::address(sim.programs, name, usual));
             sim.programs.imports.insert(index, addresses.map_err(|why| obstacle(&why))?);
         }
-        let image = free_copy(sim, loader, index).map_err(|error| obstacle(&format!("cannot be loaded: {error}")))?;
-        let surroundings = self.surroundings(sim, directory.as_deref(), &actions);
-        Ok(surroundings
-            .map_or_else(|error| error.raw_os_error().unwrap_or(libc::EINVAL), |it| self.launch(sim, image, &path, it)))
+        let cannot_load = |error| obstacle(&format!("cannot be loaded: {error}"));
+        let image = free_copy(sim, loader, index).map_err(cannot_load)?;
+        let surroundings = match self.surroundings(sim, directory.as_deref(), &actions) {
+            Ok(surroundings) => surroundings,
+            Err(error) => return Ok(error.raw_os_error().unwrap_or(libc::EINVAL)),
+        };
+        let command = trial::next_command(sim, || self.words(executable));
+        if let Some((command, trial)) = command.clone().and_then(|it| trial::of(sim, &it).map(|trial| (it, trial))) {
+            let start = |sim: &mut Sim| {
+                let Ok(usual) = self.surroundings(sim, directory.as_deref(), &actions) else { return Run::Unstarted };
+                let prepared =
+                    trial::streams(sim, usual.streams[0]).and_then(|it| Ok((it, free_copy(sim, loader, index)?)));
+                let (streams, image) = prepared.unwrap_or_else(|error| sim.end(End::Unsupported, &cannot_load(error)));
+                let streams = streams.each_ref().map(AsRawFd::as_raw_fd);
+                Run::Program(self.launch(sim, image, &path, Surroundings { streams, ..usual }))
+            };
+            trial::run(sim, trial, command, start);
+        }
+        let program = self.launch(sim, image, &path, surroundings);
+        if let Some(command) = command {
+            trial::follow(sim, command, sim.scheduler.processes.len() - 1, Some(program));
+        }
+        Ok(0)
+    }
+
+    /// The name of the `executable` and the arguments, as [`Command::words`](crate::wire::Command) holds them.
+    ///
+    /// # Safety
+    /// As for [`Self::start`].
+    unsafe fn words(&self, executable: &Executable) -> String {
+        let arguments = items(self.arguments).skip(1).map(|it| CStr::from_ptr(it).to_string_lossy());
+        let words: Vec<_> = [executable.origin.name.as_str().into()].into_iter().chain(arguments).collect();
+        words.join("\0").replace(&*env::temp_dir().to_string_lossy(), "$TMPDIR")
     }
 
     /// The working directory of the child, if the request changes that.
@@ -134,9 +170,7 @@ impl Request {
         directory: Option<&Path>,
         actions: &[FileAction],
     ) -> io::Result<Surroundings> {
-        if !sim.programs.are_in_use() {
-            add_test(sim)?;
-        }
+        add_test(sim)?;
         let mut new = sim.programs.all[sim.programs.running].surroundings.clone();
         new.environment = copy_strings(self.variables);
         if let Some(path) = directory {
@@ -150,11 +184,11 @@ impl Request {
         Ok(new)
     }
 
-    /// Adds the program with its first thread, and returns 0.
+    /// Adds the program with its first thread, and returns the number of that program.
     ///
     /// # Safety
     /// As for [`Self::start`], and the `image` is ready for a new program.
-    unsafe fn launch(&self, sim: &mut Sim, image: Image, path: &Path, mut surroundings: Surroundings) -> i32 {
+    unsafe fn launch(&self, sim: &mut Sim, image: Image, path: &Path, mut surroundings: Surroundings) -> usize {
         let (number, parent, executable) = (sim.programs.all.len(), sim.programs.running, image.executable);
         surroundings.streams = surroundings.streams.map(|fd| copy_stream(sim, fd, number));
         let (mut flags, mut group) = (0, 0);
@@ -195,7 +229,7 @@ impl Request {
             copy_strings(self.arguments).cast_mut().cast(),
         );
         self.id.as_mut().into_iter().for_each(|id| *id = Programs::id(number));
-        0
+        number
     }
 }
 
@@ -209,24 +243,15 @@ fn has_inheritable_descriptor(sim: &Sim) -> bool {
     table.iter().filter(is_own).any(|(fd, it)| !it.closes_on_exec && is_inherited(fd))
 }
 
-/// Makes the test the first program, before it starts another one.
-fn add_test(sim: &mut Sim) -> io::Result<()> {
+/// Makes the test the first program, unless it is that already.
+pub(crate) fn add_test(sim: &mut Sim) -> io::Result<()> {
+    if sim.programs.are_in_use() {
+        return Ok(());
+    }
     let surroundings = Surroundings::of_test()?;
     sim.devices.kernel.table().null = surroundings.streams[0];
     sim.files.make_room_for_node();
-    let (name, image, path, status, is_reaped, resources) = Default::default();
-    sim.programs.all.push(Program {
-        name,
-        image,
-        path,
-        parent: TEST,
-        group: TEST,
-        host: 0,
-        surroundings,
-        status,
-        is_reaped,
-        resources,
-    });
+    sim.programs.all.push(Program::bare(surroundings));
     sim.programs.all[TEST].resources.has_foreign_child = sim.outside.children.has_started;
     record_locks::take_over(sim);
     Ok(())

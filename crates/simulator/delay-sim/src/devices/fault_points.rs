@@ -112,18 +112,22 @@ impl FaultPoints {
 
     /// Whether the schedule kills the running program now, before a call on a file at this `site`.
     pub(crate) fn chooses_kill(&mut self, scheduler: &mut Scheduler, site: Site) -> bool {
-        const OUTCOME: &str = "is killed by SIGKILL";
         // The search with forced yields is short, and the other searches have tried the kills.
-        if !scheduler.budgets.may_deviate_with(Fault::Kill) || scheduler.has(Switch::Yields) {
-            return false;
-        }
+        scheduler.budgets.may_deviate_with(Fault::Kill)
+            && !scheduler.has(Switch::Yields)
+            && self.chooses_fault(scheduler, Fault::Kill, site)
+    }
+
+    /// Whether the schedule has a kill at this `site`, or for any other `fault` a full disk. The caller has to look at the budget.
+    pub(crate) fn chooses_fault(&mut self, scheduler: &mut Scheduler, fault: Fault, site: Site) -> bool {
+        let outcome = if fault == Fault::Kill { "is killed by SIGKILL" } else { "finds the disk full" };
         let line = scheduler.user_site(site).own.into();
-        let is_killed = self.fault_step(scheduler, Fault::Kill, site, OUTCOME, 1, [line, 0]) > 0;
-        if is_killed {
-            scheduler.spend_fault(Fault::Kill);
-            scheduler.note(Kind::Deviation, scheduler.user_site(site), 0, OUTCOME.to_owned());
+        let is_chosen = self.fault_step(scheduler, fault, site, outcome, 1, [line, 0]) > 0;
+        if is_chosen {
+            scheduler.spend_fault(fault);
+            scheduler.note(Kind::Deviation, scheduler.user_site(site), 0, outcome.to_owned());
         }
-        is_killed
+        is_chosen
     }
 
     /// The test itself restarts a node, whose disk has this many `states`. Returns the index of one.

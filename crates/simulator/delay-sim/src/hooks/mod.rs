@@ -6,6 +6,7 @@
 #![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "see above")]
 
 mod atomics;
+mod commands;
 mod controls;
 mod libraries;
 mod plain;

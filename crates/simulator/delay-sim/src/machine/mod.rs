@@ -16,6 +16,7 @@ pub(crate) mod heap;
 mod leases;
 pub(crate) mod processors;
 pub(crate) mod real_time;
+pub(crate) mod reuse;
 pub(crate) mod samples;
 pub(crate) mod snapshot;
 pub(crate) mod stack;

@@ -37,10 +37,29 @@ pub(crate) enum Effect {
     Fills,
 }
 
+/// What becomes of the old contents of a file that is opened for writing.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Writing {
+    InPlace,
+    Appends,
+    Truncates,
+}
+
+/// What a call that has been allowed is about to change.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) enum Changed {
+    Nothing,
+    /// The file at this real path, which is in the run's temporary directory or in the view.
+    Private(PathBuf),
+    /// Something that outlasts the execution, such as a disposable file, a device or a named pipe.
+    Real,
+}
+
 /// How a call uses one of its paths.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Access {
     pub(crate) effect: Effect,
+    pub(crate) writing: Writing,
     /// True if the call creates the entry where there is none.
     pub(crate) creates: bool,
     /// True if the call follows a symbolic link at the end of the path.
@@ -212,6 +231,18 @@ impl Judge {
             entry.real.pop();
         }
         Ok((entry.is_redirected && !path.is_empty()).then(|| with_ending_of(path, entry.real)))
+    }
+
+    /// What a call of the test changes, once [`Self::check`] has allowed that call.
+    pub(crate) fn changed(&self, name: (i32, &[u8]), access: Access) -> Changed {
+        let Ok(Some(entry)) = self.entry(Caller::Test, name, access) else { return Changed::Nothing };
+        let writes_to_special_file =
+            access.effect == Effect::Writes && entry.kind.is_some_and(|it| !it.is_dir()) && entry.real != *"/dev/null";
+        match (entry.real.starts_with(&self.places.scratch), access.extent(&entry)) {
+            (true, Some(_)) => Changed::Private(entry.real),
+            (false, extent) if extent.is_some() || writes_to_special_file => Changed::Real,
+            _ => Changed::Nothing,
+        }
     }
 
     /// Judges a system call of the `thread` of a real child. Such a call cannot be redirected.

@@ -14,6 +14,9 @@
 
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 #[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
+pub(crate) mod journal;
+#[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
+#[cfg_attr(not(feature = "simulator"), expect(dead_code, reason = "the unsafe layers are left out"))]
 pub(crate) mod judge;
 #[cfg(all(any(feature = "simulator", test), target_os = "linux"))]
 mod permission;

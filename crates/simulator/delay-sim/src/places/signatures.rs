@@ -2,7 +2,7 @@
 //!
 //! The wrappers of libc's functions and the supervisor of child processes share this table.
 
-use super::judge::{Access, Effect};
+use super::judge::{Access, Effect, Writing};
 use libc::{AT_FDCWD, c_long};
 
 /// The arguments of a function or a system call, as its registers hold them.
@@ -64,11 +64,11 @@ pub(crate) struct Operand {
     pub(crate) access: Access,
 }
 
-const READ: Access = Access { effect: Effect::None, creates: false, follows: true };
+const READ: Access = Access { effect: Effect::None, writing: Writing::InPlace, creates: false, follows: true };
 const LIST: Access = Access { effect: Effect::Lists, ..READ };
-const CREATE: Access = Access { effect: Effect::None, creates: true, follows: false };
+const CREATE: Access = Access { creates: true, follows: false, ..READ };
 const ALTER: Access = Access { effect: Effect::Alters, ..READ };
-const UNLINK: Access = Access { effect: Effect::Removes, creates: false, follows: false };
+const UNLINK: Access = Access { effect: Effect::Removes, follows: false, ..READ };
 const MOVE: Access = Access { effect: Effect::Moves, ..UNLINK };
 const REPLACE: Access = Access { creates: true, ..MOVE };
 
@@ -85,7 +85,12 @@ fn opening(flags: i32) -> Access {
         () if flags & (libc::O_ACCMODE | libc::O_TRUNC) == libc::O_RDONLY => Effect::None,
         () => Effect::Writes,
     };
-    Access { effect, creates: has(libc::O_CREAT), follows: !has(libc::O_NOFOLLOW) }
+    let writing = match () {
+        () if has(libc::O_TRUNC) => Writing::Truncates,
+        () if has(libc::O_APPEND) => Writing::Appends,
+        () => Writing::InPlace,
+    };
+    Access { effect, writing, creates: has(libc::O_CREAT), follows: !has(libc::O_NOFOLLOW) }
 }
 
 /// The flags with which `fopen` opens its file in this `mode`.
@@ -130,7 +135,7 @@ impl Signature {
             Self::InotifyAddWatch => path(1, LIST),
             Self::Open => path(0, opening(int(1))),
             Self::Openat => at(0, opening(int(2))),
-            Self::Creat => path(0, opening(libc::O_WRONLY | libc::O_CREAT)),
+            Self::Creat => path(0, opening(libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC)),
             Self::Mkdir => path(0, CREATE),
             Self::Mkdirat => at(0, CREATE),
             Self::Symlink => path(1, CREATE),

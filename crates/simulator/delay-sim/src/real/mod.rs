@@ -9,6 +9,7 @@
 
 pub(crate) mod address;
 pub(crate) mod assembly;
+pub(crate) mod commands;
 pub(crate) mod descendants;
 pub(crate) mod descriptor;
 pub(crate) mod driver;

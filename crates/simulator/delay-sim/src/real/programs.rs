@@ -2,7 +2,7 @@
 //!
 //! `loader/` gives a program its code and statics, `turns/programs.rs` ends programs, and `calls/programs.rs` starts and awaits them.
 
-use super::surroundings::Surroundings;
+use super::{commands::Commands, surroundings::Surroundings};
 use crate::{
     kernel::descriptors::{Descriptors, Inode},
     loader::Image,
@@ -42,6 +42,14 @@ pub(crate) struct Program {
     pub(crate) status: Option<i32>,
     pub(crate) is_reaped: bool,
     pub(crate) resources: Resources,
+}
+
+impl Program {
+    /// A program without a name or an executable, as the test is.
+    pub(crate) fn bare(surroundings: Surroundings) -> Self {
+        let (name, image, path, status, is_reaped, resources) = Default::default();
+        Self { name, image, path, parent: TEST, group: TEST, host: 0, surroundings, status, is_reaped, resources }
+    }
 }
 
 /// What a program holds until it ends. Its descriptors are in the table of the kernel.
@@ -88,6 +96,7 @@ pub(crate) struct Programs {
     pub(crate) file_actions: BTreeMap<usize, Vec<FileAction>>,
     /// The pipes whose end of file somebody has read.
     pub(crate) drained_pipes: BTreeSet<Inode>,
+    pub(crate) commands: Commands,
 }
 
 impl Programs {
@@ -105,6 +114,12 @@ impl Programs {
     /// The process id of a `program`.
     pub(crate) fn id(program: usize) -> i32 {
         if program == TEST { std::process::id() as i32 } else { ID_ORIGIN + program as i32 }
+    }
+
+    /// Uses up a process id, as another process of the machine would.
+    pub(crate) fn skip_id(&mut self) {
+        let surroundings = self.all[TEST].surroundings.clone();
+        self.all.push(Program { status: Some(0), is_reaped: true, ..Program::bare(surroundings) });
     }
 
     /// The simulated child that has this process `id`.

@@ -220,7 +220,7 @@ impl Offers<'_> {
         for ((place, weight, is_after, after), visits) in self.ranked_visits() {
             let Visits { first, drawn: (lot, entry), relevance, steps, processes } = visits;
             // A slow test may get only one schedule for this line, so the first caller lets all others pass there.
-            let is_decisive = self.scheduler.schedule.settings.scenario.is_some()
+            let is_decisive = self.scheduler.schedule.settings.is_generated()
                 && relevance == Relevance::Baseline
                 && entry.kind != Kind::Choice;
             let (lot, entry) = if is_decisive { (0, first) } else { (lot, entry) };

@@ -135,6 +135,8 @@ pub(crate) struct Process {
     pub(crate) host: usize,
     /// The number of its program (`programs.rs`).
     pub(crate) program: usize,
+    /// The number of the command that it is part of (`wire/commands.rs`), or 0.
+    pub(crate) command: u32,
     pub(crate) signals: Signals,
     pub(crate) tie: Tie,
     pub(crate) has_ended: bool,
@@ -304,7 +306,7 @@ impl Scheduler {
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();
         let hash = mix_bytes(self.schedule.seed, &name);
-        let Process { host, program, tie, .. } = *self.me();
+        let Process { host, program, command, tie, .. } = *self.me();
         let tie = if tie == Tie::Orphan { tie } else { Tie::Host };
         let parent = self.current;
         let signals = Signals { mask: self.me().signals.mask, ..Signals::default() };
@@ -316,6 +318,7 @@ impl Scheduler {
             parent,
             host,
             program,
+            command,
             signals,
             tie,
             ..Process::default()

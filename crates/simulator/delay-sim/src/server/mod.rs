@@ -17,7 +17,7 @@ use crate::{
     calls::{allocator, confined, wrap},
     history::labels::Functions,
     loader::{Loader, map_for_good},
-    machine::{frames, gates, heap, processors, snapshot},
+    machine::{frames, gates, heap, processors, reuse, snapshot},
     places::{PLACES_ENV, Places, REPLIES_EXTENSION},
     real::{assembly, driver, guard},
     scheduler::{Scheduler, programs::TEST},
@@ -259,7 +259,7 @@ unsafe extern "C" fn at_exit(status: i32, _: usize) {
         }
         sim.answer();
         if status == 0 {
-            runner::go_on();
+            reuse::go_on();
         }
     }
 }

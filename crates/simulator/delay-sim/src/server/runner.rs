@@ -22,6 +22,7 @@ use crate::{
     machine::{
         context::{self, Context},
         gates,
+        reuse::CONTROL,
         snapshot::{self, KernelState, Snapshot},
     },
     procfs,
@@ -40,9 +41,6 @@ const CONTROL_STACK_BYTES: usize = 256 << 10;
 
 /// The main thread, before it reads a request.
 static MAIN: Context = Context::at(0);
-
-/// The loop of a runner that has a snapshot, while an execution is under way.
-static CONTROL: Context = Context::at(0);
 
 /// The connection to cargo-delay, and what the server shares with its runners.
 pub(super) struct Server {
@@ -159,16 +157,5 @@ impl Server {
             }
         }
         libc::_exit(0)
-    }
-}
-
-/// Ends an execution that has passed, and goes on with the next. Returns if this process has to end instead.
-///
-/// # Safety
-/// The caller is the thread that has the turn, and the execution has answered. None of its threads ever runs again.
-pub(crate) unsafe fn go_on() {
-    if gates::are_coroutines() && !snapshot::is_spent() {
-        libc::fflush(ptr::null_mut());
-        context::switch(&Context::default(), &CONTROL);
     }
 }

@@ -1,6 +1,6 @@
 //! The steps before calls on files.
 
-use super::{Sim, conflicts::touch_file, incident::Faults, nodes, programs::needs_real_process};
+use super::{Sim, conflicts::touch_file, incident::Faults, nodes, programs::needs_real_process, trial};
 use crate::{
     catalogue::{Class, proc_paths},
     devices::{disk::Inode, fault_points::Before, incident::Call},
@@ -9,6 +9,7 @@ use crate::{
     real::{
         descriptor::regular_file,
         files::{Change, Operation, descriptor_path, narrate_file, narrate_file_change, narrate_result, narrate_sync},
+        guard::journals,
     },
     scheduler::programs::TEST,
     wire::{FILES, Fault, FileAction, Kind, Site},
@@ -39,7 +40,9 @@ impl Sim {
     pub(crate) fn before_file_use(&mut self, usage: Use, path: impl Fn() -> PathBuf) {
         self.scheduler.kernel_work += WORK_PER_CALL;
         self.scheduler.me().is_at_file_call = true;
-        self.point(Kind::Write, Some(frames::site()), FILES);
+        let site = frames::site();
+        self.point(Kind::Write, Some(site), FILES);
+        journals::set_site(self.scheduler.user_site(site).own);
         self.scheduler.me().is_at_file_call = false;
         nodes::stop_if_orphan(self);
         if self.programs.are_in_use() {
@@ -53,6 +56,7 @@ impl Sim {
     pub(crate) fn before_file_change(&mut self, path: impl Fn() -> PathBuf) {
         self.before_file_use(Use::Write, path);
         narrate_file_change(self.scheduler);
+        trial::may_kill(self);
         self.crash_point(Before::FileCall);
     }
 

@@ -22,6 +22,7 @@ pub(crate) mod programs;
 pub(crate) mod signals;
 mod steps;
 pub(crate) mod threads;
+pub(crate) mod trial;
 mod waits;
 pub(crate) mod workers;
 
@@ -35,7 +36,10 @@ use crate::{
         gates::Gate,
     },
     memory::Memory,
-    real::{descendants, driver, epochs::Epochs, files::Files, output::Output, outside::Outside, programs::Programs},
+    real::{
+        descendants, driver, epochs::Epochs, files::Files, guard::journals, output::Output, outside::Outside,
+        programs::Programs,
+    },
     scheduler::{Scheduler, ShortTurn},
     wire::{End, Fact},
 };
@@ -102,6 +106,11 @@ impl Sim {
         if schedule.needs_no_stacks(*limits) {
             frames::skip_walks();
         }
+        // A trial repeats a command, so it must not reach a server even if another schedule has opened one.
+        let access = match schedule.settings.trial {
+            Some(_) => Access { has_real_ports: access.has_real_ports, ..Access::default() },
+            None => access,
+        };
         LOG_LEVEL.store(limits.log_level, Ordering::Relaxed);
         let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
@@ -170,6 +179,7 @@ impl Sim {
         let errno = errno();
         let process = self.next_process();
         self.programs.switch_to(self.devices.kernel.table(), self.scheduler.processes[process].program);
+        journals::set_running_command(self.scheduler.processes[process].command);
         let next = self.threads.gate_of(self.scheduler, &self.devices.tasks.workers, self.programs, process);
         if !ptr::eq(next, self.gate) {
             self.memory.switch_to(memory::thread_key(next));
@@ -217,6 +227,7 @@ impl Sim {
         if self.outside.children.has_started && descendants::exist() {
             self.scheduler.facts.learn(Fact::HasLastingChild);
         }
+        self.programs.commands.end_all();
         self.outside.send_last_requests(self.scheduler, self.devices);
         self.outside.clean_up(self.scheduler, self.devices);
         self.memory.report_count(self.scheduler);

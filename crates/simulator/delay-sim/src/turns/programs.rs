@@ -47,6 +47,7 @@ impl Target<'_> {
         }
         programs::stop(sim.scheduler, |process| process.program == program);
         sim.programs.all[program].status = Some(status);
+        sim.programs.commands.end(|it| it.program == Some(program), status);
         let resources = mem::take(&mut sim.programs.all[program].resources);
         release(sim, program, &resources);
         for fd in fds {
@@ -55,9 +56,10 @@ impl Target<'_> {
         for index in resources.pidfds {
             _ = Counter { kernel: &mut sim.devices.kernel.now(sim.scheduler), index }.write(1);
         }
-        // Nobody can wait for an orphan, so its id is free at once.
+        // Nobody can wait for an orphan, so its id is free at once. The same holds for a run of a trial, whose test has stopped.
         let parent = sim.programs.all[program].parent;
-        let has_no_parent = sim.programs.all[parent].status.is_some();
+        let is_run = sim.programs.commands.trial.as_ref().is_some_and(|it| parent == TEST && !it.is_of_closure);
+        let has_no_parent = sim.programs.all[parent].status.is_some() || is_run;
         for (number, it) in sim.programs.all.iter_mut().enumerate().filter(|(_, it)| it.status.is_some()) {
             it.is_reaped |= it.parent == program || number == program && has_no_parent;
         }

@@ -244,7 +244,7 @@ facts! {
     SkipsRealTime = "skips-real-time",
     /// The test has slept in virtual time between two child processes, so the second child sees less time pass than the test.
     SkipsTimeBeforeChild = "skips-time-before-child",
-    /// The race of the [`Scenario`](crate::scenario::Scenario) has begun.
+    /// The race of the [`Scenario`](crate::scenario::Scenario), or the [`Trial`](super::Trial), has begun.
     Raced: RacingSteps = "raced",
     /// The calls of a race run one after another, and the call with this name has begun and not returned.
     OpenCall: String = "open-call",

@@ -4,6 +4,7 @@
 //! Both sides are built from the same sources, so only the text of [`Settings`], which traces hold, has to stay readable.
 
 mod code;
+mod commands;
 mod control;
 mod end;
 pub mod executable;
@@ -22,6 +23,7 @@ mod stream;
 mod timeline;
 
 pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE};
+pub use commands::{ChangedFile, Command, Contents, FileKind, Order, Runs, Trial, Trouble};
 pub use control::{Control, Script};
 pub use end::{End, THREADS_MAX};
 pub use fact_set::{Fact, Facts, Item, Learned, Value};

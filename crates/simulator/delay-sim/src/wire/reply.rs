@@ -2,6 +2,7 @@
 
 use super::{
     code::{Addresses, Site},
+    commands::{ChangedFile, Command, Runs},
     end::End,
     fact_set::Learned,
     schedule::{Deviation, Label},
@@ -272,6 +273,9 @@ pub enum Reply {
     Stack(Addresses),
     Callable(Callable),
     Call(Call),
+    Command(Command),
+    File(ChangedFile),
+    Runs(Runs),
     Fact(Learned),
     /// An execution that does not say this has ended with [`End::Exit`].
     End(End, String),
@@ -291,6 +295,9 @@ impl fmt::Display for Reply {
             Self::Stack(stack) => write!(f, "stack {stack}"),
             Self::Callable(callable) => write!(f, "callable {callable}"),
             Self::Call(call) => write!(f, "call {call}"),
+            Self::Command(command) => write!(f, "command {command}"),
+            Self::File(file) => write!(f, "file {file}"),
+            Self::Runs(runs) => write!(f, "runs {runs}"),
             Self::Fact(fact) => write!(f, "{fact}"),
             Self::End(end, text) => write!(f, "end {end} {text}"),
             Self::Totals(totals) => write!(f, "totals {totals}"),
@@ -311,6 +318,9 @@ impl Reply {
             ("stack", rest) => Self::Stack(rest.parse().ok()?),
             ("callable", rest) => Self::Callable(rest.parse().ok()?),
             ("call", rest) => Self::Call(rest.parse().ok()?),
+            ("command", rest) => Self::Command(rest.parse().ok()?),
+            ("file", rest) => Self::File(rest.parse().ok()?),
+            ("runs", rest) => Self::Runs(rest.parse().ok()?),
             ("end", rest) => {
                 rest.split_once(' ').and_then(|(end, text)| Some(Self::End(end.parse().ok()?, text.into())))?
             }

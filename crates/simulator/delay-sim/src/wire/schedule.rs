@@ -140,7 +140,7 @@ pub struct Schedule {
     /// Set if the simulator is to make up the incident of the settings. The reply tells what that incident came to.
     pub draw: Option<Draw>,
     /// The test's requests and responses by turns, as its default schedule has had them, up to the last request of the scenario.
-    /// The test gets these responses in place of those that a race delays or changes.
+    /// The test gets these responses in place of those that a race delays or changes. A trial has its command's input here.
     pub usual_messages: Vec<Text>,
 }
 

@@ -1,6 +1,6 @@
 //! The settings of a schedule, whose text saved traces hold.
 
-use super::incident::Incident;
+use super::{commands::Trial, incident::Incident};
 use crate::{scenario::Scenario, text::named};
 use std::{fmt, str::FromStr};
 
@@ -87,6 +87,8 @@ named! {
         NoExcuses = "no-excuses",
         /// A random incident has no outage, unless the test states the limits of those.
         NoOutages = "no-outages",
+        /// The execution does not report the programs that change files, so none of them gets a [`Trial`].
+        NoCommands = "no-commands",
         /// Plain accesses are checked for data races. This needs a build for `--check-memory`.
         DataRaces = "data-races",
         /// An atomic load may return an older value, where its ordering allows that. This needs the same build.
@@ -116,6 +118,7 @@ pub struct Settings {
     /// The Unix time at which the clock starts, in seconds. Without one, it starts on 2027-01-01.
     pub date: Option<u64>,
     pub scenario: Option<Scenario>,
+    pub trial: Option<Trial>,
     /// A schedule with an incident has no deviations.
     pub incident: Option<Incident>,
     /// The names of the executables that run as real processes, or [`Self::ALL_BINARIES`].
@@ -152,6 +155,7 @@ impl Settings {
             revision: REVISION,
             date: None,
             scenario: None,
+            trial: None,
             incident: None,
             real_binaries: Vec::new(),
         }
@@ -195,6 +199,11 @@ impl Settings {
         self.without(Switch::OneProcessor).without(Switch::ManyProcessors)
     }
 
+    /// Whether the driver has made up a race or a trial, so that the test does not run as it is written.
+    pub fn is_generated(&self) -> bool {
+        self.scenario.is_some() || self.trial.is_some()
+    }
+
     /// Whether a task may be late, in either way.
     pub fn has_lateness(&self) -> bool {
         self.has(Switch::SlowTasks) || self.has(Switch::Cancellation)
@@ -219,6 +228,7 @@ impl fmt::Display for Settings {
         self.date.map_or(Ok(()), |date| write!(f, " date={date}"))?;
         self.real_binaries.iter().try_for_each(|name| write!(f, " real={name}"))?;
         self.incident.as_ref().map_or(Ok(()), |incident| write!(f, " incident={incident}"))?;
+        self.trial.map_or(Ok(()), |trial| write!(f, " trial={trial}"))?;
         self.scenario.as_ref().map_or(Ok(()), |scenario| write!(f, " race={scenario}"))
     }
 }
@@ -238,6 +248,9 @@ impl FromStr for Settings {
                 Some(("date", seconds)) => settings.date = Some(seconds.parse().map_err(invalid)?),
                 Some(("real", name)) => settings.real_binaries.push(name.to_owned()),
                 Some(("race", scenario)) => settings.scenario = Some(scenario.parse()?),
+                Some(("trial", trial)) => {
+                    settings.trial = Some(trial.parse().map_err(|()| format!("`{trial}` is not a trial"))?);
+                }
                 Some(("incident", incident)) => settings.incident = Some(incident.parse()?),
                 Some(_) => settings.faults.push(parse_fault(word)?),
             }
@@ -263,6 +276,7 @@ mod tests {
             ("tokio rr race-requests revision=4 race=0/1/1|2/", 4, None),
             ("tokio rr revision=5 incident=crash,host:a,at:3;", 5, None),
             ("tokio rr revision=6 incident=slow-disks,host:a,call:1,for:9,amount:2;", 6, None),
+            ("tokio rr revision=8 trial=2:in-turn:0:", 8, None),
         ] {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));

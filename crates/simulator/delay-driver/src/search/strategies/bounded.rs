@@ -109,8 +109,7 @@ impl Strategy for Bounded {
         self.schedules += 1;
         let complete = &mut shared.coverage.complete;
         // A search goes on after a mismatch that is known.
-        let was_followed =
-            (execution.passes() || execution.mismatch.is_some()) && execution.taken.len() == deviations.len();
+        let was_followed = (execution.passes() || execution.is_compared()) && execution.taken.len() == deviations.len();
         let Some(branches) =
             execution.value(Fact::Branches).filter(|_| was_followed && self.known.len() < SCHEDULES_MAX)
         else {

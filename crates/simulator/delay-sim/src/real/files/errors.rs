@@ -81,7 +81,7 @@ impl Operation {
     }
 }
 
-fn is_on_disk(path: &Path) -> bool {
+pub(crate) fn is_on_disk(path: &Path) -> bool {
     // A file that is about to be made has only a directory.
     let in_directory = || fs::canonicalize(path.parent()?).ok().map(|directory| directory.join("new"));
     let real = opened_path(path).or_else(|| fs::canonicalize(path).ok()).or_else(in_directory);

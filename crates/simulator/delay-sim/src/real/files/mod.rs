@@ -31,7 +31,7 @@ use crate::{
     scheduler::Scheduler,
     wire::{Act, Activity, Fact, Fault},
 };
-pub(crate) use errors::Operation;
+pub(crate) use errors::{Operation, is_on_disk};
 use inodes::Inodes;
 pub(crate) use inodes::{descriptor_of, descriptor_path};
 use libc::c_char;

@@ -7,6 +7,7 @@
 
 pub(crate) mod children;
 pub(crate) mod executables;
+pub(crate) mod journals;
 mod landlock;
 pub(crate) mod slow_child;
 
@@ -204,7 +205,12 @@ impl Guard {
             return Ok(());
         }
         let before = errno();
-        let verdict = exempt(|| self.judge.check((operand.directory, path), access).map_err(deny));
+        let name = (operand.directory, path);
+        let check = || {
+            let real = self.judge.check(name, access)?;
+            journals::before_call(&self.judge, name, access).map(|()| real)
+        };
+        let verdict = exempt(|| check().map_err(deny));
         set_errno(before);
         let Some(real) = verdict? else { return Ok(()) };
         match operand.name {
