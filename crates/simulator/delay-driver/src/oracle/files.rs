@@ -51,6 +51,10 @@ impl<'a> Comparison<'a> {
         self.contents(&self.clean[0], key, runs)
     }
 
+    fn is_left_by_clean_runs(&self, key: u64) -> bool {
+        CLEAN_RUNS.into_iter().any(|runs| self.expected(key, runs).kind != FileKind::Missing)
+    }
+
     fn varies(&self, key: u64) -> bool {
         let differs = |files, runs| !self.contents(files, key, runs).is_same(self.expected(key, runs));
         self.clean.iter().any(|files| CLEAN_RUNS.into_iter().any(|runs| differs(files, runs)))
@@ -58,7 +62,7 @@ impl<'a> Comparison<'a> {
 
     /// Whether a path differs from what so many clean `runs` leave, and is not exempt.
     fn is_wrong(&self, key: u64, runs: u64) -> bool {
-        let is_left = [runs].into_iter().chain(CLEAN_RUNS).any(|it| self.expected(key, it).kind != FileKind::Missing);
+        let is_left = self.is_left_by_clean_runs(key) || self.expected(key, runs).kind != FileKind::Missing;
         let actual = self.actual(key);
         if !is_left || self.all[&key].is_only_appended {
             return false;
@@ -85,8 +89,10 @@ impl<'a> Comparison<'a> {
 
     fn harm(&self, key: u64, runs: u64) -> Harm {
         let (before, actual) = (&self.all[&key].before, self.actual(key));
-        let has_lost_its_data = before.length > 0 && !actual.is_same(before);
-        if !has_lost_its_data && self.source(key, runs).is_none() {
+        let older = self.source(key, runs).map_or(before, |source| &source.before);
+        // Data that has only moved to an unusual path is not lost.
+        let is_elsewhere = |it: &&ChangedFile| it.after.is_same(older) && self.is_left_by_clean_runs(it.key);
+        if older.length == 0 || actual.is_same(older) || self.tried.values().any(is_elsewhere) {
             Harm::Unrepaired
         } else if actual.kind == FileKind::Missing {
             Harm::Destroyed
@@ -97,14 +103,23 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// The place that has first changed a wrong file. If the interrupted run has not got to that file, then something that it has left,
-    /// such as a lock file, has misled the next run. Its first lasting change then counts.
+    /// The place that is to blame for a wrong file. It must not depend on where the command was interrupted after that place.
+    ///
+    /// That is the first change of a file that the interruption has left half done, or else of the wrong file itself. If the interrupted
+    /// run has not got to that file, something else that it has left has misled the next run, such as a lock file.
     fn cause(&self, key: u64, trouble: Trouble) -> u32 {
-        let is_left = |it: &&&ChangedFile| !it.halfway.is_same(&it.before);
-        let own = self.tried.get(&key).filter(|it| trouble == Trouble::Copy || is_left(it));
-        let left = self.tried.values().filter(is_left);
-        let first = left.min_by_key(|it| (it.is_only_appended, it.halfway.kind == FileKind::Directory, it.rank));
-        own.or(first).map_or(self.all[&key].site, |file| file.site)
+        let is_half_done = |it: &ChangedFile| {
+            self.is_left_by_clean_runs(it.key)
+                && !it.is_only_appended
+                && !it.halfway.is_same(self.expected(it.key, 1))
+                && (it.key == key || !self.varies(it.key))
+        };
+        let left = self.tried.values().filter(|it| !it.halfway.is_same(&it.before));
+        let is_directory = |it: &ChangedFile| it.halfway.kind == FileKind::Directory;
+        let first =
+            left.min_by_key(|it| (!is_half_done(it), it.key != key, it.is_only_appended, is_directory(it), it.rank));
+        let of_copies = self.tried.get(&key).filter(|_| trouble == Trouble::Copy);
+        of_copies.or(first).map_or(self.all[&key].site, |file| file.site)
     }
 
     fn damage(&self, tried: &Runs, clean: &Runs) -> Option<Damage> {
@@ -206,6 +221,13 @@ mod tests {
     fn a_file_that_was_never_reached_is_blamed_on_what_the_first_run_has_left() {
         let clean = ["+log:-,a,aa lock:-,-,- n:0,1,2"];
         assert_eq!(after_kill("+log:-,a,aa lock:-,, ", &clean), "Unrepaired n 2");
+    }
+
+    #[test]
+    fn a_half_done_file_is_to_blame_for_what_the_next_run_moves() {
+        let clean = ["done:-,x,x old:a,a,a new:-,-,- index:ab,b,b", "done:-,x,x index:ab,b,b"];
+        assert_eq!(after_kill("done:-,x,x old:a,a,- index:ab,,b", &clean), "Destroyed old 3");
+        assert_eq!(after_kill("done:-,x,a old:a,a,- index:ab,,b", &clean), "Unrepaired done 3");
     }
 
     #[test]

@@ -183,10 +183,19 @@ impl Places {
         relative.unwrap_or(path).display().to_string().replace(char::is_control, " ")
     }
 
-    /// The same for a `path` that may lie in the test's `TMPDIR`. Such a path is shown from the directory that the test has made there,
-    /// since the name of that directory is mostly random.
+    /// The rest of a `path` that lies within the `CARGO_TARGET_TMPDIR` of our builds.
+    pub fn below_target_tmpdir<'a>(&self, path: &'a Path) -> Option<&'a Path> {
+        let mut names = path.strip_prefix(self.target.join("delay")).ok()?.iter();
+        names.find(|name| *name == "tmp")?;
+        Some(names.as_path()).filter(|rest| !rest.as_os_str().is_empty())
+    }
+
+    /// As [`Self::shown`], for a `path` that may lie in the test's `TMPDIR`. Such a path is shown from the directory that the test has made there,
+    /// since the name of that directory is mostly random. A path in `CARGO_TARGET_TMPDIR` is shown from there.
     pub fn shown_to_test(&self, path: &Path) -> String {
-        let Ok(below) = path.strip_prefix(&self.scratch) else { return self.shown(path) };
+        let Ok(below) = path.strip_prefix(&self.scratch) else {
+            return self.shown(self.below_target_tmpdir(path).unwrap_or(path));
+        };
         match below.iter().count() {
             0 | 1 => "$TMPDIR".to_owned(),
             names => self.shown(&below.iter().skip(if names == 2 { 1 } else { 2 }).collect::<PathBuf>()),

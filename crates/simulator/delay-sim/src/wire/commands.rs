@@ -112,7 +112,7 @@ record! {
         /// The number of bytes in a file or in the target of a link, and a hash of those bytes.
         length: u64,
         digest: u64,
-        /// The beginning of a text file in the test's `TMPDIR`. This is empty for any other file, since it may be one of the user's.
+        /// The beginning of a text file in `TMPDIR` or `CARGO_TARGET_TMPDIR`. This is empty for any other file, which may be the user's.
         text: Text,
     }
 }

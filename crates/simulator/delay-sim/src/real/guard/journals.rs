@@ -75,15 +75,14 @@ pub(crate) fn finish_trial(command: u32) -> Vec<ChangedFile> {
     let Some(judge) = judge() else { return Vec::new() };
     let described = |(real, mut file): (PathBuf, ChangedFile)| {
         let path = judge.visible(real);
-        // Each process of the test has a `TMPDIR` with another name.
-        let key = if let Ok(below) = path.strip_prefix(&judge.places.scratch) {
-            below.iter().skip(1).collect()
-        } else {
+        let temporary = path.strip_prefix(&judge.places.scratch).ok();
+        if temporary.or_else(|| judge.places.below_target_tmpdir(&path)).is_none() {
             for contents in [&mut file.before, &mut file.halfway, &mut file.after] {
                 contents.text = Text::default();
             }
-            path.clone()
-        };
+        }
+        // Each process of the test has a `TMPDIR` with another name.
+        let key = temporary.map_or_else(|| path.clone(), |below| below.iter().skip(1).collect());
         let key = mix_bytes(0, key.as_os_str().as_encoded_bytes());
         ChangedFile { key, name: Text(judge.places.shown_to_test(&path)), ..file }
     };
