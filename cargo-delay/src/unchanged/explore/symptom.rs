@@ -5,7 +5,7 @@ use crate::suite::job::Job;
 use delay_binaries::names::Names;
 use delay_driver::execution::{Execution, Failure};
 use delay_formats::symptom::{of_message, of_statement};
-use delay_sim::wire::{Code, Command, Event, Kind, MAIN};
+use delay_sim::wire::{Change, Code, Command, Event, Kind, MAIN};
 
 /// The symptom of a narrated `execution`. The `expected` panics are those of a passing one.
 pub(super) fn symptom(names: &Names, job: &Job, execution: &Execution, expected: &[u32]) -> String {
@@ -39,13 +39,18 @@ fn quote(job: &Job, place: &str) -> Option<String> {
     of_statement(job.root.as_ref(), place, &job.path)
 }
 
-/// The file and the statement of the `cause`. The name does not depend on the test, so that one entry can accept it for all.
-fn of_damage(names: &Names, job: &Job, execution: &Execution, cause: u32) -> String {
-    let place = names.frame(cause).line.clone().filter(|_| cause != 0);
-    let quoted = place.and_then(|place| {
-        Some(format!("{}: {}", place.rsplit_once(':')?.0, of_statement(job.root.as_ref(), &place, "")?))
-    });
-    quoted.unwrap_or_else(|| execution.commands.first().map_or_default(Command::name))
+/// The file and the statement of the `cause`, and the statement of its caller if it has one. The name does not depend on the test, so that
+/// one entry can accept it for all.
+fn of_damage(names: &Names, job: &Job, execution: &Execution, cause: Change) -> String {
+    let quoted = |site: u32| {
+        let place = names.frame(site).line.clone().filter(|_| site != 0)?;
+        Some((place.rsplit_once(':')?.0.to_owned(), of_statement(job.root.as_ref(), &place, "")?))
+    };
+    let Some((file, statement)) = quoted(cause.site) else {
+        return execution.commands.first().map_or_default(Command::name);
+    };
+    let call = quoted(cause.caller).filter(|(_, call)| *call != statement);
+    format!("{file}: {statement}{}", call.map_or_default(|(_, call)| format!(", from {call}")))
 }
 
 fn of_panic(names: &Names, job: &Job, execution: &Execution, panic: &Event) -> String {

@@ -40,7 +40,9 @@ fn each_line_is_reported_once_and_losses_come_first(project: &Project) {
         "`keeper` does not repair `data` after it was killed",
         "a report on its cause follows below",
         "`keeper` damages `data` if it runs beside a copy of itself",
-        r#"after both copies     14 bytes: "Fig\nPear\nPlum\n""#,
+        r#"fs::rename(scratch, "data")"#,
+        r#"["unlocked"] => replace("#,
+        r#"after both copies     14 bytes, from line 3: "Plum\n""#,
         "after two clean runs  19 bytes",
         "remedy:  hold a lock",
         "`keeper` empties `data` if it is killed",
@@ -50,14 +52,19 @@ fn each_line_is_reported_once_and_losses_come_first(project: &Project) {
         "after the kill        0 bytes",
         "remedy:  write a temporary file",
         "the same finding as in keeper::all wrong::rewrites, shown above",
+        "`keeper` empties `data` if it is killed",
+        "the same finding as in keeper::all wrong::rewrites, shown above",
         "`keeper` damages `data` if the disk is full",
+        "BufWriter::new(",
+        "remedy:  check that all bytes are written",
         "--- FINDING: keeper::all wrong::a_stale_lock",
         r#"File::create_new("busy")?;"#,
+        "the interrupted run has left `busy` behind",
         "the next run exits with code 1",
-        "5 with a risk",
+        "6 with a risk",
     ]);
     assert_eq!(outcome.stderr.matches("--- FINDING").count(), 4);
-    explore(project, "wrong:: --without commands").ends_with(0).says(&["5 passed"]).does_not_say("interrupted");
+    explore(project, "wrong:: --without commands").ends_with(0).says(&["6 passed"]).does_not_say("interrupted");
     explore(project, "wrong::unflushed --deny commands").ends_with(100);
     explore(project, "closure_that_rewrites").ends_with(100).says(&["the closure empties `data` if it is killed"]);
 }

@@ -59,6 +59,7 @@ fn main() -> io::Result<()> {
         ["init"] => File::create_new("new")?.write_all(b"first"),
         ["upper", ..] => rewrite(&old()?.to_uppercase()),
         ["lower"] => rewrite(&old()?.to_lowercase()),
+        ["stamp"] => rewrite(&format!("{}{}", old()?, process::id())),
         ["unlocked"] => replace(&(old()? + &io::read_to_string(io::stdin())?)),
         ["unflushed"] => {
             let scratch = format!("data.{}", process::id());

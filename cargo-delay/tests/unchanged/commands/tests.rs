@@ -123,6 +123,11 @@ mod wrong {
     }
 
     #[test]
+    fn stamps_the_file() {
+        run(directory(), &["stamp"]);
+    }
+
+    #[test]
     fn unflushed() {
         run(directory(), &["unflushed"]);
     }

@@ -7,7 +7,7 @@ use super::{
 };
 use delay_driver::execution::{
     Execution,
-    damage::{Damage, Harm},
+    damage::{Damage, Harm, Related},
 };
 use delay_formats::{numbers::count, protocol::quoted};
 use delay_sim::wire::{Command, Contents, FileKind, Kind, Runs, Trouble};
@@ -16,12 +16,6 @@ use delay_sim::wire::{Command, Contents, FileKind, Kind, Runs, Trouble};
 const LINES_MAX: usize = 3;
 const TEXT_COLUMNS_MAX: usize = 72;
 const COMMAND_COLUMNS_MAX: usize = 200;
-
-const REPLACE: &str =
-    "write a temporary file in the same directory, check each write for errors, and rename it to its final name";
-const RECOVER: &str =
-    "let the next run finish or undo an interrupted one; a lock from `File::lock` ends with its process";
-const LOCK: &str = "hold a lock, such as one from `File::lock`, from the first look at the files to the last change";
 
 /// The parts of an `execution` that has damaged its files.
 fn parts(execution: &Execution) -> Option<(&Damage, &Command, &Runs)> {
@@ -72,10 +66,11 @@ fn state(contents: &Contents, skipped: usize) -> String {
     }
 }
 
-/// A row for each state of the damaged file. The excerpts begin at the first line that is wrong.
+/// A row for each state of the damaged file. The excerpts include the first line that is wrong.
 fn states(Damage { file, expected, clean_runs, .. }: &Damage, trouble: Trouble) -> Vec<String> {
     let [actual, right] = [&file.after, expected].map(|it| it.text.0.split_inclusive('\n'));
-    let skipped = actual.zip(right).position(|(actual, right)| actual != right).unwrap_or(0);
+    let equal = actual.zip(right).take_while(|(actual, right)| actual == right).count();
+    let skipped = if equal < LINES_MAX { 0 } else { equal - 1 };
     let tried: &[_] = match trouble {
         Trouble::Copy => &[("after both copies", &file.after)],
         Trouble::FullDisk => &[("after the full disk", &file.halfway), ("after the next run", &file.after)],
@@ -88,7 +83,7 @@ fn states(Damage { file, expected, clean_runs, .. }: &Damage, trouble: Trouble) 
 }
 
 /// How the run that has come last, or a copy, has failed.
-fn failure(Runs { trouble, first, second, error }: &Runs) -> Option<String> {
+fn failure(Runs { trouble, first, second, error, .. }: &Runs) -> Option<String> {
     let (who, status) = match trouble {
         Trouble::Copy => ("a copy", if *second == 0 { *first } else { *second }),
         _ => ("the next run", *second),
@@ -104,9 +99,34 @@ fn failure(Runs { trouble, first, second, error }: &Runs) -> Option<String> {
     Some(format!("  {who} {end}{}{message}", if message.is_empty() { "" } else { ": " }))
 }
 
+fn relation(Damage { related, clean_runs, .. }: &Damage) -> Option<String> {
+    let other = if *clean_runs == 1 { "two clean runs" } else { "one clean run" };
+    related.as_ref().map(|related| match related {
+        Related::Source(name) => format!("  that data was in `{name}` before the command, and is no longer there"),
+        Related::Conflict(name) => format!("  the file is as after {other}, but `{name}` is not"),
+        Related::Leftover(name) => format!("  the interrupted run has left `{name}` behind"),
+    })
+}
+
+fn remedy(Damage { file, expected, related, ignores_error, .. }: &Damage, trouble: Trouble) -> &'static str {
+    if trouble == Trouble::Copy {
+        "hold a lock, such as one from `File::lock`, from the first look at the files to the last change"
+    } else if *ignores_error {
+        "check that all bytes are written before the rename, with `write_all` and with `flush` on a `BufWriter`"
+    } else if matches!(related, Some(Related::Source(_))) {
+        "rename the file, or complete the new copy before the old one is removed"
+    } else if file.halfway.is_same(&file.before) || file.halfway.is_same(expected) || related.is_some() {
+        "let the next run finish or undo an interrupted one; a lock from `File::lock` ends with its process"
+    } else if file.halfway.kind == FileKind::Missing {
+        "rename the new file over the old one, without removing or moving the old one first"
+    } else {
+        "write a temporary file in the same directory, check each write for errors, and rename it to its final name"
+    }
+}
+
 impl Story<'_> {
     pub(super) fn explain_damage(&self) -> Option<Explained> {
-        let (damage @ Damage { file, source, others, cause, .. }, command, runs) = parts(self.execution)?;
+        let (damage @ Damage { file, others, cause, .. }, command, runs) = parts(self.execution)?;
         let quoted =
             |word: &str| word.strip_prefix('$').map_or_else(|| quoted(word), |rest| format!("${}", quoted(rest)));
         let words: Vec<_> = command.words.0.split('\0').map(quoted).collect();
@@ -117,21 +137,18 @@ impl Story<'_> {
             let what = if runs.trouble == Trouble::Kill { "killed:  in" } else { "no room: for" };
             format!("  {what} {call}{}", self.place(line).map_or_default(|place| format!(", at {place}")))
         });
-        let cause = self.names.frame(*cause).line.clone().filter(|_| *cause != 0).map(|place| {
-            format!("  cause:   {place}{}", self.names.source(&place).map_or_default(|source| format!(": {source}")))
+        let [cause, caller] = [("cause:  ", cause.site), ("  from: ", cause.caller)].map(|(label, site)| {
+            let place = self.names.frame(site).line.clone().filter(|_| site != 0)?;
+            Some(format!(
+                "  {label} {place}{}",
+                self.names.source(&place).map_or_default(|source| format!(": {source}"))
+            ))
         });
-        let remedy = match runs.trouble {
-            Trouble::Copy => LOCK,
-            _ if file.halfway.is_same(&file.before) || file.halfway.is_same(&damage.expected) => RECOVER,
-            _ => REPLACE,
-        };
         let others = if *others > 0 { format!(", and {} too", count(*others, "other path")) } else { String::new() };
         let heading = format!("  `{}` differs from what clean runs leave{others}:", file.name.0);
-        let head = [(!command.is_closure()).then(|| format!("  command: {command_line}")), stop, cause, Some(heading)];
-        let source = source
-            .as_ref()
-            .map(|name| format!("  that data was in `{name}` before the command, and is no longer there"));
-        let tail = [source, failure(runs), Some(format!("  remedy:  {remedy}"))];
+        let head =
+            [(!command.is_closure()).then(|| format!("  command: {command_line}")), stop, cause, caller, Some(heading)];
+        let tail = [relation(damage), failure(runs), Some(format!("  remedy:  {}", remedy(damage, runs.trouble)))];
         let rows = head.into_iter().flatten().chain(states(damage, runs.trouble)).chain(tail.into_iter().flatten());
         Some((Violation::Described(title(damage, command, runs.trouble)), rows.map(Part::from).collect()))
     }
@@ -140,27 +157,36 @@ impl Story<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use delay_sim::{scenario::Text, wire::ChangedFile};
+    use delay_sim::{
+        scenario::Text,
+        wire::{Change, ChangedFile},
+    };
 
     #[test]
-    fn the_excerpts_begin_at_the_first_wrong_line() {
+    fn the_excerpts_include_the_first_wrong_line() {
         let file = |text: &str| Contents {
             kind: FileKind::File,
             length: text.len() as u64,
             digest: 0,
             text: Text(text.to_owned()),
         };
-        let changed = ChangedFile { before: file("a\nb\n"), after: file("a\nc"), ..ChangedFile::default() };
-        let expected = file("a\nc\nd\ne\nf\n");
-        let damage =
-            Damage { harm: Harm::Damaged, file: changed, expected, clean_runs: 1, source: None, others: 0, cause: 0 };
+        let damage = Damage {
+            harm: Harm::Damaged,
+            file: ChangedFile { before: file("a\nb\n"), after: file("a\nb\nc\n"), ..ChangedFile::default() },
+            expected: file("a\nb\nc\nd\ne\nf\n"),
+            clean_runs: 1,
+            related: None,
+            others: 0,
+            cause: Change::default(),
+            ignores_error: false,
+        };
         assert_eq!(
             states(&damage, Trouble::Kill),
             [
-                r#"    before the command    4 bytes, from line 2: "b\n""#,
+                "    before the command    4 bytes",
                 "    after the kill        missing",
-                r#"    after the next run    3 bytes, from line 2: "c""#,
-                r#"    after one clean run   10 bytes, from line 2: "c\nd\ne\n""#,
+                r#"    after the next run    6 bytes, from line 3: "c\n""#,
+                r#"    after one clean run   12 bytes, from line 3: "c\nd\ne\n""#,
             ]
         );
     }

@@ -132,9 +132,13 @@ impl<'a> Story<'a> {
         };
         let is_in_set_up = |at: &usize| self.lines[*at].event.step <= self.set_up();
         let mut why = difference.filter(|why| !why.failing.iter().any(is_in_set_up)).unwrap_or_default();
-        let outcome = if self.execution.damage.is_some() { "the files are right" } else { "the test passes" };
-        why.rows.insert(0, Row::sentence("why: ", format!("{outcome} {condition}")));
+        why.rows.insert(0, Row::sentence("why: ", format!("{} {condition}", self.good_end())));
         why
+    }
+
+    /// What the passing neighbour of this story shows. A trial does not run the rest of its test.
+    fn good_end(&self) -> &'static str {
+        if self.execution.damage.is_some() { "the files are right" } else { "the test passes" }
     }
 
     /// A schedule without a data race only hides that race. The report of an interrupted command names the interruption already.

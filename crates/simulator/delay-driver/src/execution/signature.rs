@@ -27,7 +27,9 @@ impl Signature {
         let (events, failure) = (&execution.events, execution.failure());
         let panic = events.iter().position(|it| it.kind == Kind::Panic && !expected.contains(&it.site.caller));
         let (words, places) = match (&execution.mismatch, panic) {
-            _ if let Some(damage) = &execution.damage => (BTreeSet::new(), [damage.cause].into()),
+            _ if let Some(damage) = &execution.damage => {
+                (BTreeSet::new(), [damage.cause.site, damage.cause.caller].into())
+            }
             (Some(race), _) => {
                 let racing = race.rows[race.scenario.racing_slots()].iter();
                 (racing.map(|row| operation_of(&row.name).to_owned()).collect(), BTreeSet::new())

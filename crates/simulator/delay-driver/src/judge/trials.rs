@@ -23,8 +23,7 @@ const CLOSURE_HANGS: &str =
 /// The `schedule` of a trial with its runs in turn, and without any deviation.
 pub(crate) fn clean_schedule(schedule: &Schedule, variant: u32) -> Schedule {
     let trial = schedule.settings.trial.map(|trial| Trial { order: Order::InTurn, variant, ..trial });
-    let explorer = Explorer::ALL[variant as usize % Explorer::ALL.len()];
-    Schedule::new(Settings { trial, explorer, ..schedule.settings.clone() }, schedule.seed, Vec::new())
+    Schedule::new(Settings { trial, explorer: Explorer::Rr, ..schedule.settings.clone() }, schedule.seed, Vec::new())
 }
 
 /// Whether both runs of a trial have ended, so that other trials can be compared with it.

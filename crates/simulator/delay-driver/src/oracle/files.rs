@@ -6,13 +6,14 @@
 //! - A path that no clean run leaves, such as that of a scratch file.
 //! - A file that is only appended to, such as a log with half a line.
 //! - A file that differs between clean runs, such as one with a process id or a time. It only must not be emptied or lost.
+//!   It also counts as emptied if the interruption has cut it, and the next run has not brought it back to its usual length.
 //! - An incomplete new file, if nothing older has changed and the next run refuses to go on, as it does after a clean run.
 
 use crate::execution::{
     Execution,
-    damage::{Damage, Harm},
+    damage::{Damage, Harm, Related},
 };
-use delay_sim::wire::{ChangedFile, Contents, FileKind, Runs, Trouble};
+use delay_sim::wire::{Change, ChangedFile, Contents, FileKind, Runs, Trouble};
 use std::collections::BTreeMap;
 
 /// The files that one execution has changed, by their keys.
@@ -20,6 +21,9 @@ type Files<'a> = BTreeMap<u64, &'a ChangedFile>;
 
 /// The numbers of runs after which a clean trial shows its files.
 const CLEAN_RUNS: [u64; 2] = [1, 2];
+
+/// A number or a time may be this many bytes shorter than in all clean runs by chance.
+const LENGTH_SLACK: u64 = 4;
 
 struct Comparison<'a> {
     tried: Files<'a>,
@@ -73,6 +77,15 @@ impl<'a> Comparison<'a> {
         let always = |holds: fn(&Contents) -> bool| self.clean.iter().all(|it| holds(self.contents(it, key, runs)));
         actual.kind == FileKind::Missing && always(|it| it.kind != FileKind::Missing)
             || actual.is_empty_file() && always(|it| it.length > 0)
+            || self.contents(&self.tried, key, 1).length < self.all[&key].before.length
+                && self.is_short(key, actual, runs)
+    }
+
+    /// Whether these `contents` of a varying file are clearly shorter than that file is after so many clean `runs`.
+    fn is_short(&self, key: u64, contents: &Contents, runs: u64) -> bool {
+        let lengths = || self.clean.iter().map(|files| self.contents(files, key, runs).length);
+        let (least, most) = (lengths().min().unwrap_or(0), lengths().max().unwrap_or(0));
+        contents.length + LENGTH_SLACK.max(most - least) < least
     }
 
     /// The paths that existed before the command, and that the tried execution has changed.
@@ -87,12 +100,18 @@ impl<'a> Comparison<'a> {
         self.changed_older_files().find(|it| it.key != key && expected.length > 0 && it.before.is_same(expected))
     }
 
-    fn harm(&self, key: u64, runs: u64) -> Harm {
+    /// Whether the tried execution has a file with these `contents` that is no scratch file of the interrupted run.
+    fn is_kept(&self, contents: &Contents) -> bool {
+        let holds = |it: &&ChangedFile| self.is_left_by_clean_runs(it.key) || !it.halfway.is_same(contents);
+        self.tried.values().filter(|it| it.after.is_same(contents)).any(holds)
+    }
+
+    fn harm(&self, key: u64, runs: u64, trouble: Trouble) -> Harm {
         let (before, actual) = (&self.all[&key].before, self.actual(key));
         let older = self.source(key, runs).map_or(before, |source| &source.before);
-        // Data that has only moved to an unusual path is not lost.
-        let is_elsewhere = |it: &&ChangedFile| it.after.is_same(older) && self.is_left_by_clean_runs(it.key);
-        if older.length == 0 || actual.is_same(older) || self.tried.values().any(is_elsewhere) {
+        // After an interruption, each file may be right on its own. Two copies that act as one have lost an update.
+        let is_clean = trouble != Trouble::Copy && CLEAN_RUNS.into_iter().any(|runs| !self.is_wrong(key, runs));
+        if older.length == 0 || actual.is_same(older) || self.is_kept(older) || is_clean {
             Harm::Unrepaired
         } else if actual.kind == FileKind::Missing {
             Harm::Destroyed
@@ -103,23 +122,37 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// The place that is to blame for a wrong file. It must not depend on where the command was interrupted after that place.
+    /// The file whose change is to blame for the wrong file `key`. That must not depend on how far the command has got after that change.
     ///
-    /// That is the first change of a file that the interruption has left half done, or else of the wrong file itself. If the interrupted
-    /// run has not got to that file, something else that it has left has misled the next run, such as a lock file.
-    fn cause(&self, key: u64, trouble: Trouble) -> u32 {
+    /// A file that the interruption has left half done comes first, and then the wrong file itself. If the interrupted run has not got
+    /// to that file, something else that it has left has misled the next run, such as a lock file.
+    fn culprit(&self, key: u64, trouble: Trouble) -> &'a ChangedFile {
         let is_half_done = |it: &ChangedFile| {
+            let is_incomplete = !self.varies(it.key) || self.is_short(it.key, &it.halfway, 1);
             self.is_left_by_clean_runs(it.key)
                 && !it.is_only_appended
                 && !it.halfway.is_same(self.expected(it.key, 1))
-                && (it.key == key || !self.varies(it.key))
+                && is_incomplete
         };
         let left = self.tried.values().filter(|it| !it.halfway.is_same(&it.before));
         let is_directory = |it: &ChangedFile| it.halfway.kind == FileKind::Directory;
         let first =
             left.min_by_key(|it| (!is_half_done(it), it.key != key, it.is_only_appended, is_directory(it), it.rank));
         let of_copies = self.tried.get(&key).filter(|_| trouble == Trouble::Copy);
-        of_copies.or(first).map_or(self.all[&key].site, |file| file.site)
+        of_copies.or(first).unwrap_or(&self.all[&key])
+    }
+
+    fn related(&self, key: u64, runs: u64, trouble: Trouble) -> Option<Related> {
+        let name = |file: &ChangedFile| file.name.0.clone();
+        let source = self.source(key, runs).map(name).map(Related::Source);
+        if trouble == Trouble::Copy {
+            return source;
+        }
+        let fitting = CLEAN_RUNS.into_iter().find(|runs| !self.is_wrong(key, *runs));
+        let conflict = fitting.and_then(|runs| self.all.values().find(|it| self.is_wrong(it.key, runs)));
+        let leftover =
+            Some(self.culprit(key, trouble)).filter(|it| it.key != key && it.halfway.kind != FileKind::Missing);
+        source.or(conflict.map(|it| Related::Conflict(name(it)))).or(leftover.map(name).map(Related::Leftover))
     }
 
     fn damage(&self, tried: &Runs, clean: &Runs) -> Option<Damage> {
@@ -136,16 +169,23 @@ impl<'a> Comparison<'a> {
             return None;
         }
         let is_directory = |key: u64| self.expected(key, runs).kind == FileKind::Directory;
-        let key = *wrong.iter().min_by_key(|key| (self.harm(**key, runs), is_directory(**key), self.all[key].rank))?;
+        let harm = |key: u64| self.harm(key, runs, tried.trouble);
+        let key = *wrong.iter().min_by_key(|key| (harm(**key), is_directory(**key), self.all[key].rank))?;
         let [halfway, after] = [1, 2].map(|runs| self.contents(&self.tried, key, runs).clone());
+        let culprit = self.culprit(key, tried.trouble);
+        let ignores_error = tried.trouble == Trouble::FullDisk
+            && culprit.change.is_rename
+            && culprit.halfway.kind == FileKind::File
+            && culprit.halfway.length < self.expected(culprit.key, 1).length;
         Some(Damage {
-            harm: self.harm(key, runs),
+            harm: harm(key),
             file: ChangedFile { halfway, after, ..self.all[&key].clone() },
             expected: self.expected(key, runs).clone(),
             clean_runs: runs,
-            source: self.source(key, runs).map(|it| it.name.0.clone()),
+            related: self.related(key, runs, tried.trouble),
             others: wrong.len() as u64 - 1,
-            cause: self.cause(key, tried.trouble),
+            cause: if ignores_error { Change { site: tried.stop, ..Change::default() } } else { culprit.change },
+            ignores_error,
         })
     }
 }
@@ -182,9 +222,18 @@ mod tests {
             };
             let [before, halfway, after] = [before, halfway, after].map(contents);
             let (is_only_appended, name) = (name.starts_with('+'), Text(name.trim_start_matches('+').to_owned()));
-            ChangedFile { key: mix_bytes(0, &name.0), name, rank, site: rank, is_only_appended, before, halfway, after }
+            ChangedFile {
+                key: mix_bytes(0, &name.0),
+                name,
+                rank,
+                change: Change { site: rank, ..Change::default() },
+                is_only_appended,
+                before,
+                halfway,
+                after,
+            }
         };
-        let runs = Some(Runs { trouble, first, second, error: Text::default() });
+        let runs = Some(Runs { trouble, stop: 0, first, second, error: Text::default() });
         Execution { runs, files: files.split_whitespace().zip(1..).map(file).collect(), ..Execution::default() }
     }
 
@@ -192,7 +241,7 @@ mod tests {
     fn judged(tried: &Execution, clean_status: i32, clean: &[&str]) -> String {
         let clean: Vec<_> = clean.iter().map(|files| trial(Trouble::None, [0, clean_status], files)).collect();
         damage(tried, &Vec::from_iter(&clean))
-            .map_or_default(|it| format!("{:?} {} {}", it.harm, it.file.name.0, it.cause))
+            .map_or_default(|it| format!("{:?} {} {}", it.harm, it.file.name.0, it.cause.site))
     }
 
     fn after_kill(files: &str, clean: &[&str]) -> String {
@@ -204,7 +253,7 @@ mod tests {
         let clean = ["a:0,1,2 b:0,1,2"];
         assert_eq!(after_kill("a:0,0,1 b:0,0,1", &clean), "");
         assert_eq!(after_kill("a:0,1,2 b:0,1,2", &clean), "");
-        assert_eq!(after_kill("a:0,1,2 b:0,0,1", &clean), "Damaged a 1");
+        assert_eq!(after_kill("a:0,1,2 b:0,0,1", &clean), "Unrepaired a 1");
         assert_eq!(after_kill("a:0,0,1 b:0,,x", &clean), "Emptied b 2");
     }
 
@@ -215,6 +264,13 @@ mod tests {
         assert_eq!(after_kill("pid:0,, n:0,0,1", &clean), "Emptied pid 1");
         assert_eq!(after_kill("n:0,0,1 pid:0,-,-", &clean), "Destroyed pid 2");
         assert_eq!(after_kill("log:x,,a n:0,0,1", &clean), "Emptied log 1");
+    }
+
+    #[test]
+    fn a_varying_file_is_emptied_unless_the_next_run_restores_its_length() {
+        let clean = ["db:old-lines,old-lines+t1,old-lines+t1+t2", "db:old-lines,old-lines+t3,old-lines+t3+t4"];
+        assert_eq!(after_kill("db:old-lines,,+t2", &clean), "Emptied db 1");
+        assert_eq!(after_kill("db:old-lines,,old-lines+t", &clean), "");
     }
 
     #[test]

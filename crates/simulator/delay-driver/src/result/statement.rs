@@ -132,7 +132,9 @@ fn later_clauses(account @ Account { survey, driver }: Account<'_>) -> Vec<Strin
     let mut clauses: Vec<_> = driver.conditions.all_held().into_iter().collect();
     clauses.extend(survey.races.claims.iter().skip(1).cloned());
     // The remaining clauses would describe only the serial runs of the test.
-    if survey.races.schedules > 0 || survey.commands.schedules > 0 && is_sequential(survey) {
+    let has_nothing_to_delay = || survey.searches().all(|it| it.sampler.coverage().places.is_empty());
+    if survey.races.schedules > 0 || survey.commands.schedules > 0 && (is_sequential(survey) || has_nothing_to_delay())
+    {
         return clauses;
     }
     if account.has_partial_baseline() {

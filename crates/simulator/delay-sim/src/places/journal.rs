@@ -6,7 +6,7 @@
 use super::judge::{Access, Effect, Writing};
 use crate::{
     scenario::Text,
-    wire::{ChangedFile, Contents, FileKind, mix_bytes},
+    wire::{Change, ChangedFile, Contents, FileKind, mix_bytes},
 };
 use std::{
     collections::BTreeMap,
@@ -35,8 +35,8 @@ pub(crate) struct Journal {
     /// The command has changed a file that is neither in `TMPDIR` nor in the private view.
     pub(crate) has_other_changes: bool,
     records: BTreeMap<PathBuf, Record>,
-    /// Each path from or to which something was renamed, with the site of that call. All that was below such a path has a record.
-    trees: BTreeMap<PathBuf, u32>,
+    /// Each path from or to which something was renamed, with that call. All that was below such a path has a record.
+    trees: BTreeMap<PathBuf, Change>,
 }
 
 /// The beginning of `bytes`, if that is text.
@@ -89,27 +89,27 @@ impl Journal {
         Self { is_for_trial, ..Self::default() }
     }
 
-    /// The code at `site` is about to make a call with this `access` to `path`.
-    pub(crate) fn before_change(&mut self, path: &Path, access: Access, site: u32) {
-        self.add(path, access, site);
+    /// The command is about to make a `change` with this `access` to `path`.
+    pub(crate) fn before_change(&mut self, path: &Path, access: Access, change: Change) {
+        self.add(path, access, change);
         if access.effect == Effect::Moves && self.is_for_trial {
             for below in descendants(path) {
-                self.add(&below, access, site);
+                self.add(&below, access, change);
             }
-            self.trees.entry(path.to_owned()).or_insert(site);
+            self.trees.entry(path.to_owned()).or_insert(change);
         }
     }
 
-    fn add(&mut self, path: &Path, access: Access, site: u32) {
-        let record = self.record(path, site);
+    fn add(&mut self, path: &Path, access: Access, change: Change) {
+        let record = self.record(path, change);
         record.file.is_only_appended &= access.effect == Effect::Writes && access.writing == Writing::Appends;
         let only_opens = access.effect == Effect::Writes && access.writing != Writing::Truncates;
         if record.is_only_opened && !only_opens {
-            (record.file.site, record.is_only_opened) = (site, false);
+            (record.file.change, record.is_only_opened) = (change, false);
         }
     }
 
-    fn record(&mut self, path: &Path, site: u32) -> &mut Record {
+    fn record(&mut self, path: &Path, change: Change) -> &mut Record {
         let Self { is_for_trial, records, trees, .. } = self;
         let rank = records.len() as u32;
         records.entry(path.to_owned()).or_insert_with(|| {
@@ -117,8 +117,8 @@ impl Journal {
             let rename = path.ancestors().find_map(|it| trees.get(it)).copied();
             let before = if rename.is_some() { Contents::default() } else { contents(path, *is_for_trial) };
             let is_only_opened = before.kind != FileKind::Missing;
-            let (site, is_only_appended, halfway) = (rename.unwrap_or(site), rename.is_none(), before.clone());
-            let file = ChangedFile { rank, site, is_only_appended, before, halfway, ..ChangedFile::default() };
+            let (change, is_only_appended, halfway) = (rename.unwrap_or(change), rename.is_none(), before.clone());
+            let file = ChangedFile { rank, change, is_only_appended, before, halfway, ..ChangedFile::default() };
             Record { file, is_only_opened }
         })
     }
@@ -134,9 +134,9 @@ impl Journal {
 
     /// Reads all changed files as they are now, and passes each with its record to `note`.
     fn read_all(&mut self, note: impl Fn(&mut ChangedFile, Contents)) {
-        for (root, site) in self.trees.clone() {
+        for (root, change) in self.trees.clone() {
             for path in descendants(&root) {
-                self.record(&path, site);
+                self.record(&path, change);
             }
         }
         for (path, record) in &mut self.records {
@@ -164,6 +164,10 @@ mod tests {
         Access { effect, writing, creates: true, follows: false }
     }
 
+    fn at(site: u32) -> Change {
+        Change { site, ..Change::default() }
+    }
+
     const MOVE: Access = access(Effect::Moves, Writing::InPlace);
 
     /// Each file as `path@site: before, halfway, after`.
@@ -171,7 +175,7 @@ mod tests {
         let state = |it: Contents| if it.kind == FileKind::File { it.text.0 } else { it.kind.to_string() };
         let line = |(path, file): (PathBuf, ChangedFile)| {
             let states = [file.before, file.halfway, file.after].map(state).join(", ");
-            format!("{}@{}: {states}", path.strip_prefix(root).unwrap().display(), file.site)
+            format!("{}@{}: {states}", path.strip_prefix(root).unwrap().display(), file.change.site)
         };
         journal.finish().map(line).collect()
     }
@@ -183,14 +187,14 @@ mod tests {
         fs::create_dir(path("a")).unwrap();
         fs::write(path("a/x"), "old").unwrap();
         fs::write(path("a/y"), "kept").unwrap();
-        journal.before_change(&path("a/x"), access(Effect::Writes, Writing::InPlace), 1);
-        journal.before_change(&path("a/x"), access(Effect::Writes, Writing::Truncates), 2);
+        journal.before_change(&path("a/x"), access(Effect::Writes, Writing::InPlace), at(1));
+        journal.before_change(&path("a/x"), access(Effect::Writes, Writing::Truncates), at(2));
         fs::write(path("a/x"), "new").unwrap();
         journal.mark_halfway();
-        journal.before_change(&path("a"), MOVE, 3);
-        journal.before_change(&path("b"), MOVE, 3);
+        journal.before_change(&path("a"), MOVE, at(3));
+        journal.before_change(&path("b"), MOVE, at(3));
         fs::rename(path("a"), path("b")).unwrap();
-        journal.before_change(&path("b/x"), access(Effect::Removes, Writing::InPlace), 4);
+        journal.before_change(&path("b/x"), access(Effect::Removes, Writing::InPlace), at(4));
         fs::remove_file(path("b/x")).unwrap();
         assert_eq!(
             described(journal, directory.path()),
@@ -209,11 +213,11 @@ mod tests {
     fn a_log_and_a_scratch_file_are_no_lasting_change() {
         let (directory, mut journal) = (tempfile::tempdir().unwrap(), Journal::new(false));
         let [log, scratch] = ["log", "scratch"].map(|name| directory.path().join(name));
-        journal.before_change(&log, access(Effect::Writes, Writing::Appends), 0);
+        journal.before_change(&log, access(Effect::Writes, Writing::Appends), at(0));
         fs::write(&log, "line").unwrap();
-        journal.before_change(&scratch, access(Effect::Writes, Writing::Truncates), 0);
+        journal.before_change(&scratch, access(Effect::Writes, Writing::Truncates), at(0));
         assert!(!journal.may_have_lasting_change());
-        journal.before_change(&log, access(Effect::Alters, Writing::InPlace), 0);
+        journal.before_change(&log, access(Effect::Alters, Writing::InPlace), at(0));
         assert!(journal.may_have_lasting_change());
     }
 

@@ -35,6 +35,8 @@ pub(crate) struct Followed {
 pub(crate) struct Progress {
     pub(crate) is_of_closure: bool,
     pub(crate) trouble: Trouble,
+    /// As in [`Runs`](crate::wire::Runs).
+    pub(crate) stop: u32,
     /// The first of two runs in turn is under way, so it can be killed or find the disk full.
     pub(crate) is_in_first_run: bool,
     /// The programs from this number on belong to the trial.

@@ -34,7 +34,7 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
-    pub(super) fn new(explorer: Explorer) -> Self {
+    pub(crate) fn new(explorer: Explorer) -> Self {
         Self { explorer, ready: BTreeMap::new(), arrivals: 0, has_starved: false }
     }
 

@@ -16,8 +16,10 @@ use crate::{
         guard::journals,
     },
     scenario::Text,
-    scheduler::{Wait, programs},
-    wire::{Command, End, Fact, Fault, Kind, MILLISECOND, Order, RacingSteps, Reply, Runs, Switch, Trial, Trouble},
+    scheduler::{Wait, programs, queue::Queue},
+    wire::{
+        Command, End, Explorer, Fact, Fault, Kind, MILLISECOND, Order, RacingSteps, Reply, Runs, Switch, Trial, Trouble,
+    },
 };
 use std::{
     fs::File,
@@ -131,9 +133,10 @@ pub(crate) fn run(sim: &mut Sim, trial: Trial, command: Command, mut start: impl
     for file in journals::finish_trial(trial.command) {
         driver::send(&Reply::File(file));
     }
-    let (trouble, error) = (progress(sim).trouble, Text(String::from_utf8_lossy(&progress(sim).error).into_owned()));
+    let Progress { trouble, stop, ref error, .. } = *progress(sim);
+    let error = Text(String::from_utf8_lossy(error).into_owned());
     driver::send(&Reply::Command(command));
-    driver::send(&Reply::Runs(Runs { trouble, first, second, error }));
+    driver::send(&Reply::Runs(Runs { trouble, stop, first, second, error }));
     sim.answer();
     // SAFETY: this thread has the turn, and the execution has answered. `_exit` runs none of the test's handlers.
     unsafe {
@@ -160,11 +163,15 @@ fn take_over(sim: &mut Sim, Trial { command, order, variant }: Trial, is_of_clos
     sim.scheduler.history.log.explore_from_here();
     sim.scheduler.schedule.seed = sim.scheduler.schedule.seed.wrapping_add(variant.into());
     sim.scheduler.clock.pass(u64::from(variant) * VARIANT_TIME);
+    if variant > 0 {
+        sim.scheduler.queue = Queue::new(Explorer::ALL[variant as usize % Explorer::ALL.len()]);
+    }
     (0..variant).for_each(|_| sim.programs.skip_id());
     journals::begin(command, true);
     sim.programs.commands.trial = Some(Progress {
         is_of_closure,
         trouble: if order == Order::Together { Trouble::Copy } else { Trouble::None },
+        stop: 0,
         is_in_first_run: order == Order::InTurn,
         first_program: sim.programs.all.len(),
         error: Vec::new(),
@@ -221,10 +228,19 @@ pub(crate) fn is_interruptible(sim: &Sim) -> bool {
     sim.programs.commands.trial.as_ref().is_some_and(|it| it.is_in_first_run && it.trouble == Trouble::None)
 }
 
+/// Whether the schedule has this `trouble` at the present call.
+fn chooses(sim: &mut Sim, trouble: Trouble) -> bool {
+    let (site, fault) = (frames::site(), if trouble == Trouble::Kill { Fault::Kill } else { Fault::IoError });
+    let is_chosen = sim.devices.fault_points.chooses_fault(sim.scheduler, fault, site);
+    if is_chosen {
+        (progress(sim).stop, progress(sim).trouble) = (sim.scheduler.user_site(site).own, trouble);
+    }
+    is_chosen
+}
+
 /// The running process is about to change a file. Does not return if the schedule kills the command here.
 pub(crate) fn may_kill(sim: &mut Sim) {
-    if is_interruptible(sim) && sim.devices.fault_points.chooses_fault(sim.scheduler, Fault::Kill, frames::site()) {
-        progress(sim).trouble = Trouble::Kill;
+    if is_interruptible(sim) && chooses(sim, Trouble::Kill) {
         kill(sim);
         sim.switch();
         unreachable!("a stopped thread gets no turn");
@@ -244,9 +260,5 @@ pub(crate) fn writable_bytes(sim: &mut Sim, fd: i32, offset: impl FnOnce(&Sim) -
     if overwritten == length || progress(sim).trouble == Trouble::FullDisk {
         return overwritten;
     }
-    if !sim.devices.fault_points.chooses_fault(sim.scheduler, Fault::IoError, frames::site()) {
-        return length;
-    }
-    progress(sim).trouble = Trouble::FullDisk;
-    usize::midpoint(overwritten, length)
+    if chooses(sim, Trouble::FullDisk) { usize::midpoint(overwritten, length) } else { length }
 }

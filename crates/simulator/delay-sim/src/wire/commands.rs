@@ -26,7 +26,7 @@ record! {
         /// The number of the command, from 1.
         command: u32,
         order: Order,
-        /// Each number gives the runs other process ids, random numbers and times, without changing what the test has done before.
+        /// Each number gives the runs other process ids, random numbers, times and orders of threads, without changing what the test has done before.
         variant: u32,
     }
 }
@@ -76,6 +76,8 @@ record! {
     /// How the two runs of a trial have ended.
     Runs '\t' {
         trouble: Trouble,
+        /// The place in the workspace's code at which the first run was killed or has found the disk full, or 0.
+        stop: u32,
         /// The statuses, as from `waitpid`, or [`Runs::NO_END`].
         first: i32,
         second: i32,
@@ -128,6 +130,18 @@ impl Contents {
 }
 
 record! {
+    /// Where the workspace's code has changed a file.
+    #[derive(Copy, Default)]
+    Change ':' {
+        site: u32,
+        is_rename: bool,
+        /// For a rename, the call that has led to the site, or else 0. A rename cannot be half done, so it is often part of a correct
+        /// helper that many callers share.
+        caller: u32,
+    }
+}
+
+record! {
     /// A path that a run of a trial has changed, or has opened for writing.
     #[derive(Default)]
     ChangedFile '\t' {
@@ -137,8 +151,8 @@ record! {
         name: Text,
         /// How many other paths were changed before this one.
         rank: u32,
-        /// The place in the workspace's code that has first created, truncated, moved or removed the file, or else has opened it.
-        site: u32,
+        /// The first call that has created, truncated, moved or removed the file, or else has opened it.
+        change: Change,
         is_only_appended: bool,
         before: Contents,
         /// After the first run, or after both if they run together.

@@ -23,7 +23,7 @@ mod stream;
 mod timeline;
 
 pub use code::{ATOMIC, Addresses, CODE_BYTES, Code, HOUSEKEEPING, RUST, Site, UNSAFE};
-pub use commands::{ChangedFile, Command, Contents, FileKind, Order, Runs, Trial, Trouble};
+pub use commands::{Change, ChangedFile, Command, Contents, FileKind, Order, Runs, Trial, Trouble};
 pub use control::{Control, Script};
 pub use end::{End, THREADS_MAX};
 pub use fact_set::{Fact, Facts, Item, Learned, Value};

@@ -3,12 +3,13 @@
 
 use super::{exempt, judge};
 use crate::{
+    machine::frames,
     places::{
         journal::Journal,
-        judge::{Access, Changed, Denial, Judge},
+        judge::{Access, Changed, Denial, Effect, Judge},
     },
     scenario::Text,
-    wire::{ChangedFile, mix_bytes},
+    wire::{Change, ChangedFile, mix_bytes},
 };
 use std::{
     collections::BTreeMap,
@@ -53,7 +54,11 @@ pub(super) fn before_call(judge: &Judge, name: (i32, &[u8]), access: Access) -> 
     let Some(journal) = journals.get_mut(&command) else { return Ok(()) };
     match judge.changed(name, access) {
         Changed::Nothing => {}
-        Changed::Private(real) => journal.before_change(&real, access, SITE.load(Relaxed)),
+        Changed::Private(real) => {
+            let is_rename = access.effect == Effect::Moves;
+            let caller = is_rename.then(|| frames::own_calls().into_iter().nth_back(1)).flatten().unwrap_or(0);
+            journal.before_change(&real, access, Change { site: SITE.load(Relaxed), is_rename, caller });
+        }
         Changed::Real if journal.is_for_trial => return Err(Denial::Unsafe(CHANGES_OTHER_FILES.to_owned())),
         Changed::Real => journal.has_other_changes = true,
     }
