@@ -288,6 +288,8 @@ impl Shared {
             let rank =
                 |it: &Candidate| indices.next().filter(|_| it.weight == REQUEST).map_or(u64::MAX, |at| mix(seed, at));
             self.coverage.calls.sort_by_cached_key(rank);
+        } else {
+            self.allowance.revise(execution);
         }
     }
 }
