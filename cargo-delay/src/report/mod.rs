@@ -82,7 +82,7 @@ impl<'a, W: Write> Report<'a, W> {
                 let Self { tests, terminal, meter, .. } = self;
                 meter.hidden(|| terminal.minimising(&tests[index], &failing)).map_err(Error::Output)?;
             }
-            RunEvent::Postponed(index) => drop(self.running.remove(&index)),
+            RunEvent::Postponed(index) | RunEvent::Held(index) => drop(self.running.remove(&index)),
             RunEvent::Optimising => {
                 let Self { terminal, meter, .. } = self;
                 meter.hidden(|| terminal.optimising()).map_err(Error::Output)?;

@@ -8,6 +8,7 @@ pub(crate) mod idle_cores;
 pub(crate) mod interrupt;
 pub(crate) mod outcome;
 mod output;
+mod pairs;
 pub(crate) mod pool;
 pub(crate) mod provisional;
 mod restarts;
@@ -101,6 +102,8 @@ pub(crate) enum RunEvent {
     Failing(usize, Failing),
     /// A test has had a first look, and goes on later.
     Postponed(usize),
+    /// A test has passed alone, and may still have to run beside other tests.
+    Held(usize),
     /// A test has ended.
     Ended(usize, Box<TestRun>),
     /// The optimised build of the delay tests starts in the background.
@@ -120,6 +123,7 @@ impl RunEvent {
         | Self::Progress(at, _)
         | Self::Failing(at, _)
         | Self::Postponed(at)
+        | Self::Held(at)
         | Self::Ended(at, _) = &mut self
         {
             *at = index_of(*at);

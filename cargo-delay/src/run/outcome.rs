@@ -7,8 +7,8 @@ use delay_formats::{
     memory::KILLED,
     numbers::grouped,
     protocol::{
-        Envelope, ErrorKind, Event, Failing, Finding, Finished, Further, Pairs, Pin, Progress, Reach, Replayed,
-        SetAside, Summary, Terms, VERSION, Verdict, covered::Stop,
+        Envelope, ErrorKind, Event, Failing, Finding, Finished, Footprint, Further, Pairs, Partners, Pin, Progress,
+        Reach, Replayed, SetAside, Summary, Terms, VERSION, Verdict, covered::Stop,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -62,6 +62,9 @@ pub(crate) struct Story {
     pub(crate) databases: BTreeMap<u64, bool>,
     /// The test's pairs of requests, if races are on.
     pub(crate) pairs: Option<Pairs>,
+    /// What an unchanged test shares with the others of its binary, and what has come of running it beside those.
+    pub(crate) footprint: Option<Footprint>,
+    pub(crate) partners: Option<Partners>,
     /// `--strict` fails the run for this `RISK` or `OPEN`.
     pub(crate) is_denied: bool,
     /// `--strict` allows no inconclusive result for this test.
@@ -136,6 +139,8 @@ impl Story {
             Event::Accepted { name, is_found } => drop(self.accepted.insert(name, is_found)),
             Event::Database { name, exists } => drop(self.databases.insert(name, exists)),
             Event::Pairs(pairs) => self.pairs = Some(pairs),
+            Event::Footprint(footprint) => self.footprint = Some(footprint),
+            Event::Partners(partners) => self.partners = Some(partners),
             Event::Finished(finished) => {
                 if matches!(finished.verdict, Verdict::Error { kind: ErrorKind::Nondeterministic, message: _ }) {
                     // The schedules of the findings are not what made the test fail.

@@ -1,4 +1,4 @@
-//! Runs unchanged tests in two rounds. In the first, each test has its first pass.
+//! Runs unchanged tests in rounds. In the first, each test has its first pass. In the last, tests run in pairs (`pairs.rs`).
 //!
 //! A test then postpones itself (`restarts.rs`) for one of two reasons. It may want to search further, and the second round divides
 //! that work (`delay_driver::suite`). Or it has to start again, with more time or in a better build, which is made between the rounds.
@@ -6,6 +6,7 @@
 use super::{
     Plan, RunEvent,
     outcome::Status,
+    pairs::Pairing,
     restarts::{Entry, Restarts},
 };
 use crate::{
@@ -43,6 +44,21 @@ pub(crate) enum RunBudget {
 ///
 /// `optimise` builds the tests again, and returns them.
 pub(crate) fn run(
+    plan: &Plan<'_>,
+    first: usize,
+    budget: RunBudget,
+    optimise: impl FnOnce(Requests) -> Result<Vec<Test>, Error>,
+    mut tell: impl FnMut(RunEvent) -> Result<(), Error>,
+) -> Result<ControlFlow<()>, Error> {
+    let mut pairing = Pairing::new(plan, first);
+    match run_alone(plan, first, budget, optimise, |event| tell(pairing.hold(event))) {
+        Ok(ControlFlow::Continue(())) => pairing.run(tell),
+        flow => pairing.release(tell).and(flow),
+    }
+}
+
+/// The rounds in which each test has a process of its own.
+fn run_alone(
     plan: &Plan<'_>,
     first: usize,
     budget: RunBudget,

@@ -7,7 +7,11 @@ use crate::{
         named_server::{NamedServer, ServerAddress},
     },
 };
-use delay_driver::{driver::budget::Share, risk::Risk};
+use delay_driver::{
+    driver::budget::Share,
+    pairs::{Partner, choice::Isolation},
+    risk::Risk,
+};
 use delay_formats::{coverage::Conditions, trace::TestName};
 use delay_sim::wire::Settings;
 use serde::{Deserialize, Serialize};
@@ -58,6 +62,8 @@ pub(crate) struct Job {
     pub(crate) is_verbose: bool,
     /// If the run has a budget.
     pub(crate) turn: Option<Turn>,
+    /// If the test has any partners, it has had its own searches, and only runs beside those tests.
+    pub(crate) partners: Vec<Partner>,
     /// The crates that are optimised already. `None` if the build cannot optimise further ones.
     pub(crate) hot_crates: Option<BTreeSet<String>>,
     /// The test has had a turn before this one, so it cannot ask for another.
@@ -126,6 +132,7 @@ pub(crate) struct Policy {
     pub(crate) expects_failure: bool,
     /// The search goes on after a failure.
     pub(crate) wants_all_findings: bool,
+    pub(crate) isolation: Isolation,
 }
 
 /// The place of a test in its round.

@@ -13,10 +13,10 @@ use crate::{
         job::Job,
     },
 };
-use delay_binaries::{code_map, files::has_libtest, hooks, sometimes, sources::Sources};
+use delay_binaries::{code_map, files::has_libtest, hooks, sometimes, sources::Sources, statics};
 use delay_formats::protocol::{Kind, TestRecord};
-use delay_sim::wire::{ASSEMBLY_EXTENSION, FUNCTIONS_EXTENSION};
-use std::{ffi::OsString, fs, sync::Arc};
+use delay_sim::wire::{ASSEMBLY_EXTENSION, FUNCTIONS_EXTENSION, STATICS_EXTENSION};
+use std::{ffi::OsString, fs, io, path::Path, sync::Arc};
 
 /// Builds the `packages` for the simulator and returns their ordinary tests.
 pub(crate) fn find_tests(
@@ -38,6 +38,13 @@ pub(crate) fn find_tests(
         all.other_kind.extend(found.other_kind);
     }
     Ok(all)
+}
+
+/// Writes the files that tell the simulator about a binary. Their paths differ from that of the `map` in their extensions.
+fn write_maps(map: &Path, (owners, functions): (Vec<u8>, String), assembly: &str, statics: &str) -> io::Result<()> {
+    write(map, &owners)?;
+    let lists = [(FUNCTIONS_EXTENSION, &*functions), (ASSEMBLY_EXTENSION, assembly), (STATICS_EXTENSION, statics)];
+    lists.into_iter().try_for_each(|(extension, text)| write(&map.with_extension(extension), text.as_bytes()))
 }
 
 /// `None` if the binary is not libtest's.
@@ -64,10 +71,8 @@ fn tests_of(
     let own = sources.own_code(&own_crates(workspace, &binary.package, krate, &built.libraries));
     let memory_obstacle = built.memory_hooks.clone().and_then(Result::err);
     let assembly = (built.memory_hooks == Some(Ok(()))).then(|| sources.atomic_assembly(workspace.root().as_str()));
-    write(&map.with_extension(ASSEMBLY_EXTENSION), assembly.unwrap_or_default().as_bytes()).map_err(unreadable)?;
-    let (owners, short_names) = code_map::map(&functions, &own);
-    write(&map, &owners).map_err(unreadable)?;
-    write(&map.with_extension(FUNCTIONS_EXTENSION), short_names.as_bytes()).map_err(unreadable)?;
+    let statics = statics::list(&bytes, &own).map_err(unreadable)?;
+    write_maps(&map, code_map::map(&functions, &own), &assembly.unwrap_or_default(), &statics).map_err(unreadable)?;
     // Looking for records means reading all of the binary, if it has none.
     let has_delay = functions.iter().any(|function| function.name.starts_with("delay_harness::"));
     let delay_tests = if has_delay { discover::records(binary, &bytes)? } else { Vec::new() };
@@ -101,6 +106,7 @@ fn tests_of(
             shows_details: false,
             is_verbose: output.verbose,
             turn: None,
+            partners: Vec::new(),
             hot_crates: built.hot_crates.clone(),
             was_postponed: false,
             attach: None,

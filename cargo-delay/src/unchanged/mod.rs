@@ -6,6 +6,7 @@
 pub(crate) mod build;
 mod discover;
 pub(crate) mod explore;
+mod isolation;
 mod options;
 mod own_crates;
 mod settings_file;

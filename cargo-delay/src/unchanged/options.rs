@@ -1,6 +1,9 @@
 //! Turns the options and the settings file into each test's settings, and into the time that all tests share.
 
-use super::settings_file::{Entry, Expect, SettingsFile};
+use super::{
+    isolation::Isolations,
+    settings_file::{Entry, Expect, SettingsFile},
+};
 use crate::{
     build::workspace::Workspace,
     cli::{Flavor, RiskName, ServerArgs, TestArgs, Time, UnchangedArgs, named_server::NamedServer},
@@ -11,7 +14,7 @@ use crate::{
         job::{Job, Policy},
     },
 };
-use delay_driver::risk::Risk;
+use delay_driver::{pairs::choice::Isolation, risk::Risk};
 use delay_formats::settings::Algorithm;
 use delay_sim::wire::{Explorer, Fault, Settings, Switch};
 use std::time::Duration;
@@ -96,6 +99,7 @@ impl UnchangedArgs {
             max_memory: entries.iter().find_map(|entry| entry.max_memory).map(|bytes| bytes.0),
             expects_failure: entries.iter().find_map(|entry| entry.expect).is_some_and(|it| it == Expect::Fail),
             wants_all_findings: self.all_findings || entries.iter().find_map(|entry| entry.all_findings) == Some(true),
+            isolation: Isolation::default(),
         }
     }
 
@@ -112,15 +116,18 @@ impl UnchangedArgs {
     /// Gives each test its policy, and takes those out that the file skips.
     pub(crate) fn apply(&self, file: &SettingsFile<'_>, tests: &mut Vec<Test>, shows_details: bool) {
         self.servers.apply(file, tests);
+        let isolations = Isolations::read(file.workspace);
         tests.retain_mut(|test| {
             let entries = file.of(test);
+            let mut denied = self.deny.iter().chain(entries.iter().flat_map(|entry| &entry.deny));
+            let isolation = isolations.of(test, denied.any(|name| *name == RiskName::Kind(Risk::OtherTests)));
             let findings = entries.iter().flat_map(|entry| &entry.accept_findings);
             test.accepted_findings = findings.filter(|name| name.is_for(test)).map(|name| name.0.clone()).collect();
             let Some(job) = &mut test.unchanged else {
                 test.beyond_bound = self.beyond_bound(&entries);
                 return true;
             };
-            (job.policy, job.shows_details) = (self.policy(&entries), shows_details);
+            (job.policy, job.shows_details) = (Policy { isolation, ..self.policy(&entries) }, shows_details);
             entries.iter().find_map(|entry| entry.skip) != Some(true)
         });
     }

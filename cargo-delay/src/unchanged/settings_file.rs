@@ -235,7 +235,7 @@ impl Findings {
 /// The entries of the file, in its order.
 #[derive(Debug)]
 pub(crate) struct SettingsFile<'a> {
-    workspace: &'a Workspace,
+    pub(super) workspace: &'a Workspace,
     all_tests: bool,
     entries: Vec<Entry>,
     servers: Vec<NamedServer>,

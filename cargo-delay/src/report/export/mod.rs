@@ -72,6 +72,7 @@ impl Export {
             }
             RunEvent::Progress(_, _)
             | RunEvent::Postponed(_)
+            | RunEvent::Held(_)
             | RunEvent::Optimising
             | RunEvent::Rebuilding
             | RunEvent::Rebuilt(_)

@@ -198,6 +198,7 @@ const LIBRARIES: &[Library] = &[
                 At::Body("pub fn interest(&'static self)"),
                 "if crate::__delay::tracing::is_recorded(self.meta) { return Interest::always(); }",
             ),
+            ("dispatcher.rs", At::Body("pub fn set_default("), r#"crate::__delay::tell("scopes subscriber", "");"#),
             ("event.rs", At::Body("pub fn dispatch("), TAKES_EVENT),
             ("event.rs", At::Body("pub fn child_of("), TAKES_EVENT),
         ],

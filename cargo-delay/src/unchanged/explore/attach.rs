@@ -68,7 +68,7 @@ impl Session {
             TemporaryDirectory::new(&self.driver.runner.scratch)?,
             Limits { stop, ..self.driver.budget.limits(self.driver.time_left()) },
         );
-        let mut command = server::simulated(self.job, &self.job.binary, debugger);
+        let mut command = server::simulated(self.job, &self.job.binary, server::partner(schedule), debugger);
         command.env("TMPDIR", temporary.path());
         command.env(ACCESS_ENV, &self.driver.runner.gateway.file).env(PLACES_ENV, &self.driver.runner.files.file);
         self.driver.runner.prepare_servers(true)?;

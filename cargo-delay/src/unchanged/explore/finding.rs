@@ -240,6 +240,9 @@ impl Session {
         let damage = found.execution.damage.as_ref().filter(|_| found.risks.contains(&Risk::Commands));
         if let Some((damage, key)) = damage.zip(self.name(found)?) {
             self.emitter.send(Event::Cause { title: title.clone(), key, is_minor: !damage.harm.loses_older_data() });
+        } else if let Some(thing) = story.shared_thing() {
+            let key = format!("{} {} {thing}", Risk::OtherTests, self.job.binary_id);
+            self.emitter.send(Event::Cause { title: title.clone(), key, is_minor: false });
         } else if let Some(key) = pair_key(found) {
             self.emitter.send(Event::Cause { title: title.clone(), key, is_minor: false });
         // One crash point can leave many states of the disk.

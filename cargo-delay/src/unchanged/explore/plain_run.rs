@@ -116,7 +116,7 @@ impl Session {
         let (replies, output) = (refusal.with_extension(REPLIES_EXTENSION), temporary.path().with_extension("output"));
         File::create(&replies)?;
         let printed = File::options().append(true).create(true).open(&output)?;
-        let mut command = server::command(job, &job.binary, &job.runner);
+        let mut command = server::command(job, &job.binary, None, &job.runner);
         command.env(MAP_ENV, &job.map).env(ACCESS_ENV, &gateway.file).env(PLACES_ENV, &files.file);
         command.env(CONFINED_ENV, &refusal).env("TMPDIR", temporary.path());
         command.stdin(Stdio::null()).stdout(printed.try_clone()?).stderr(printed.try_clone()?);

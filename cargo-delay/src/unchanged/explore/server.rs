@@ -50,8 +50,8 @@ const PROGRESS_EVERY_MS: u64 = 200;
 
 /// The test binary, stopped before its `main`.
 pub(super) struct Server {
-    /// A process for each build of the test, by the path of its binary. Each process starts with its first schedule.
-    processes: HashMap<PathBuf, (Process, Connection)>,
+    /// A process for each build of the test, by the path of its binary and the test's partner. Each process starts with its first schedule.
+    processes: HashMap<(PathBuf, Option<String>), (Process, Connection)>,
     /// The fast build, if there is one that is up to date.
     pub(super) fast_build: Option<PathBuf>,
     /// The temporary directory of the run.
@@ -76,13 +76,19 @@ pub(super) struct Server {
     pub(super) terms: Option<Terms>,
 }
 
-/// The test alone in this `binary`, started by the program and words in `through`, if there are any.
-pub(super) fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
+/// The name of the test that runs beside the test in this `schedule`.
+pub(super) fn partner(schedule: &Schedule) -> Option<&str> {
+    schedule.settings.pair.as_ref().map(|pair| pair.partner.as_str())
+}
+
+/// The test in this `binary`, alone or beside a `partner`. It is started by the program and words in `through`, if there are any.
+pub(super) fn command(job: &Job, binary: &Path, partner: Option<&str>, through: &[String]) -> Command {
     let mut command = Command::new(through.first().map_or(binary.as_os_str(), AsRef::as_ref));
     if let [_, words @ ..] = through {
         command.args(words).arg(binary);
     }
-    command.args(["--exact", &job.path, "--include-ignored", "--nocapture", "--test-threads=1", "--quiet"]);
+    let threads = if partner.is_some() { "--test-threads=2" } else { "--test-threads=1" };
+    command.args(["--exact", &job.path]).args(partner).args(["--include-ignored", "--nocapture", threads, "--quiet"]);
     command.env_remove(JOB_ENV).env_remove(REQUEST_ENV).env_remove(EVENTS_ENV);
     // insta would write a `.snap.new` file after a failure. That write would go to the test's private copy of the files, and we could
     // then no longer rule that copy out as the cause of the failure. The test would be reported as `OPEN` instead of `FAIL`.
@@ -91,8 +97,8 @@ pub(super) fn command(job: &Job, binary: &Path, through: &[String]) -> Command {
 }
 
 /// The same in the simulator.
-pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command {
-    let mut command = command(job, binary, through);
+pub(super) fn simulated(job: &Job, binary: &Path, partner: Option<&str>, through: &[String]) -> Command {
+    let mut command = command(job, binary, partner, through);
     // The map of the code describes only the ordinary binary.
     command.env(MAP_ENV, if binary == job.binary { &job.map } else { Path::new("") });
     let executables = job.executables.as_ref().map(|list| fast::executables(binary).unwrap_or_else(|| list.clone()));
@@ -110,8 +116,8 @@ pub(super) fn simulated(job: &Job, binary: &Path, through: &[String]) -> Command
 }
 
 /// The command that starts a `binary` so that it runs the schedules of a search.
-fn serving(job: &Job, binary: &Path, gateway: &Gateway<'_>, files: &UserFiles) -> Command {
-    let mut command = simulated(job, binary, &job.runner);
+fn serving(job: &Job, binary: &Path, partner: Option<&str>, gateway: &Gateway<'_>, files: &UserFiles) -> Command {
+    let mut command = simulated(job, binary, partner, &job.runner);
     command.env(ACCESS_ENV, &gateway.file).env(PLACES_ENV, &files.file);
     command
 }
@@ -189,8 +195,8 @@ impl Server {
         execution.shortcuts.extend(execution.has(Fact::IsFromKeptStart).then_some(Shortcut::KeptStart));
         execution.shortcuts.extend(is_ahead.then_some(Shortcut::Cores));
         execution.shortcuts.extend((binary != self.job.binary).then_some(Shortcut::FastBuild));
-        // A trial must have no real effect, and must not change how the test itself runs.
-        let is_allowed = |need: &Need| schedule.settings.trial.is_none() || matches!(need, Need::PrivateCopy(_));
+        // A trial or a pair must have no real effect, and must not change how the test itself runs.
+        let is_allowed = |need: &Need| !schedule.settings.is_confined() || matches!(need, Need::PrivateCopy(_));
         let need = need_of_files.or_else(|| Need::of(&execution).filter(is_allowed));
         Ok((execution, need))
     }
@@ -213,9 +219,13 @@ impl Server {
     /// Has the process of a `binary` run a `schedule`. Starts that process with the present places if there is none.
     fn ask(&mut self, binary: &Path, schedule: &Schedule, limits: Limits) -> io::Result<Execution> {
         let Self { processes, job, gateway, files, scratch, .. } = self;
-        let (Process(child), connection) = match processes.entry(binary.to_owned()) {
+        let partner = partner(schedule);
+        processes.retain(|(_, other), _| partner.is_none() || other.is_none() || other.as_deref() == partner);
+        let (Process(child), connection) = match processes.entry((binary.to_owned(), partner.map(str::to_owned))) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(Connection::open(&mut serving(job, binary, gateway, files), scratch)?),
+            Entry::Vacant(entry) => {
+                entry.insert(Connection::open(&mut serving(job, binary, partner, gateway, files), scratch)?)
+            }
         };
         let output = limits.is_narrated.then(|| connection.new_output()).transpose()?;
         let Some(mut execution) = connection.ask(schedule, limits)? else {
@@ -286,7 +296,12 @@ impl Runner for Server {
             return;
         };
         if allowed.contains(&Shortcut::Cores) {
-            lookahead.begin((|| serving(job, &binary, gateway, files), scratch), upcoming, limits, terms.memory_bytes);
+            lookahead.begin(
+                (|| serving(job, &binary, None, gateway, files), scratch),
+                upcoming,
+                limits,
+                terms.memory_bytes,
+            );
         }
     }
 
@@ -364,7 +379,8 @@ pub(super) fn print_output(
     let text = String::from_utf8_lossy(execution.output.get(part).unwrap_or_default());
     let failed = format!("{} --- FAILED\n", job.path);
     let own = text.rsplit_once(&failed).or_else(|| text.rsplit_once(".\ntest result: ")).map_or(&*text, |(own, _)| own);
-    let own = own.trim_start_matches('\n').strip_prefix("running 1 test\n").unwrap_or(own);
+    let start = own.trim_start_matches('\n');
+    let own = start.strip_prefix("running 1 test\n").or_else(|| start.strip_prefix("running 2 tests\n")).unwrap_or(own);
     own.lines()
         .filter(|line| !line.starts_with("note: run with `RUST_BACKTRACE"))
         .try_for_each(|line| writeln!(io::stdout(), "{line}"))

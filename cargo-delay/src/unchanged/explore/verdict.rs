@@ -9,7 +9,7 @@ use delay_driver::{
     driver::Runner as _,
     execution::Execution,
     need::{Halt, Need},
-    phases,
+    pairs, phases,
     phases::alone,
     result::statement::Statement,
     risk::Risk,
@@ -41,6 +41,12 @@ impl Session {
             Ok(survey) => survey,
             Err(stop) => return self.stopped(stop),
         };
+        if !self.job.partners.is_empty() {
+            return self.test_with_partners(survey);
+        }
+        if let Some(footprint) = pairs::footprint(&survey.first, !self.job.disposable_paths.is_empty()) {
+            self.emitter.send(Event::Footprint(footprint));
+        }
         if let Ok(names) = env::var(STRATEGIES_ENV) {
             return self.measure_strategies(&survey, &names);
         }
@@ -94,6 +100,21 @@ impl Session {
             Ok(()) => self.conclude(survey),
             Err(stop) => self.stopped(stop),
         }
+    }
+
+    /// Runs the test beside its partners. The runner adds the result to that of the test's own searches.
+    fn test_with_partners(&mut self, mut survey: Survey) -> Result<Ended, Halt> {
+        let counts = match pairs::explore(&mut self.driver, &mut survey, &self.job.partners) {
+            Ok(counts) => counts,
+            Err(stop) => return self.stopped(stop),
+        };
+        self.emitter.send(Event::Partners(counts));
+        for (name, is_found) in self.driver.accepted.results(&survey.requested) {
+            self.emitter.send(Event::Accepted { name, is_found });
+        }
+        let Some(first) = survey.risks.first() else { return Ok(Ended::new(Verdict::Passed, "")) };
+        self.report_risks(&survey.risks)?;
+        Ok(Ended::new(self.risk_verdict(first), &first.origin))
     }
 
     /// The settings that the user has asked for, without the checks of memory if this binary cannot have them.

@@ -102,6 +102,10 @@ pub enum Event {
     },
     /// What has become of the requests of an unchanged test, with `--race-requests`.
     Pairs(Pairs),
+    /// What an unchanged test shares with the other tests of its binary.
+    Footprint(Footprint),
+    /// What has become of the tests beside which an unchanged test was to run.
+    Partners(Partners),
     /// The test ended; always the last.
     Finished(Finished),
 }
@@ -115,6 +119,30 @@ pub struct Further {
     pub work: u64,
     /// The number of its schedules.
     pub schedules: u64,
+}
+
+/// What the runner needs to know to choose the unchanged tests that run together.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Footprint {
+    /// Each use of a shared thing, in the simulator's text.
+    pub uses: Vec<String>,
+    /// The work of the default schedule.
+    pub work: u64,
+    /// The test uses a server, a real child process, a disposable path or nodes.
+    pub reaches_outside: bool,
+    /// The test gives a thread a `tracing` subscriber of its own.
+    pub scopes_subscriber: bool,
+}
+
+/// Counts the tests that change something which an unchanged test uses.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Partners {
+    /// Those beside which the test has passed.
+    pub tried: u64,
+    /// Those that have not run beside the test, because one of the two reaches outside the simulation.
+    pub excluded: u64,
+    /// Those beside which some schedule has had no verdict.
+    pub undecided: u64,
 }
 
 /// A failure that is not minimised yet. It may turn out to be a risk, or not to repeat.

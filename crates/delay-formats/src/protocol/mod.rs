@@ -61,8 +61,8 @@ pub use crate::{
 };
 pub use emit::Emitter;
 pub use event::{
-    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, Failing, Finding, Finished, Further, Pairs, Progress, ReplayOutcome,
-    Replayed, SetAside, Started, Terms, Verdict,
+    BEYOND_BOUND_RISK, Envelope, ErrorKind, Event, Failing, Finding, Finished, Footprint, Further, Pairs, Partners,
+    Progress, ReplayOutcome, Replayed, SetAside, Started, Terms, Verdict,
 };
 pub use pin::{Pin, PinState};
 pub use reach::{Reach, ReachedLine};

@@ -15,5 +15,6 @@ pub mod names;
 pub mod own_code;
 pub mod sometimes;
 pub mod sources;
+pub mod statics;
 mod symbols;
 pub mod unsafe_code;

@@ -7,6 +7,7 @@
 //! - [`result`] words the `PASS` or `OPEN` of a test without a failure.
 //! - [`phases`] runs all searches of a test: with random incidents, as it is written, and then under each harsher condition.
 //! - [`suite`] divides further work among the tests of a run.
+//! - [`pairs`] chooses the tests that share something, and runs them together.
 //! - [`races`] makes scenarios of the calls that a test only runs one after another, and tries its commands.
 //! - [`pins`] replays a saved schedule, and searches around it after an edit.
 //! - `judge` decides whether a failed execution counts, and names its finding.
@@ -22,6 +23,7 @@ pub mod execution;
 mod judge;
 pub mod need;
 mod oracle;
+pub mod pairs;
 pub mod phases;
 pub mod pins;
 pub mod races;

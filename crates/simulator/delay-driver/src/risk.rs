@@ -39,7 +39,7 @@ pub enum Search {
     Side,
     /// The condition holds for whole executions, in any search.
     Any,
-    /// The condition needs a scenario, a trial or an incident, so its switch means nothing to the other searches.
+    /// The condition needs a scenario, a trial, a pair of tests or an incident, so its switch means nothing to the other searches.
     Generated,
 }
 
@@ -71,6 +71,14 @@ risks! {
         control: Control::OffWith(Switch::NoCommands),
         search: Search::Generated,
         occurs_in: |it| it.damage.is_some() && !it.commands.iter().any(Command::is_closure),
+    }
+    OtherTests {
+        name: "other-tests",
+        help: "A test fails beside or after another one that changes a static, a variable, a port or a file",
+        assumption: "the test passes alone, but `cargo test` runs the tests of a binary on threads of one process",
+        control: Control::OffWith(Switch::NoOtherTests),
+        search: Search::Generated,
+        occurs_in: |it| it.has(Fact::HasPartner),
     }
     Flavor {
         name: "flavor",

@@ -2,7 +2,7 @@
 
 use super::lines::Line;
 use delay_formats::numbers::count;
-use delay_sim::wire::{FILES, FileAction, FileCall};
+use delay_sim::wire::{FileAction, FileCall};
 use std::io;
 
 /// What the `calls` with this `action` have done to a `file`, unless the name of the called function says that already.
@@ -40,9 +40,9 @@ fn effects(calls: &[(FileCall, &str)]) -> Vec<String> {
 }
 
 impl Line<'_> {
-    /// Names the first and the last file that the line uses, as in " on `log` (writes 8 bytes)". Returns an empty text if it uses none.
+    /// Names the first and the last file or variable that the line uses, as in " on `log` (writes 8 bytes)". Returns an empty text if it uses none.
     pub(super) fn files(&self) -> String {
-        let uses: Vec<_> = self.accesses.iter().filter(|it| it.address == FILES && !it.text.is_empty()).collect();
+        let uses: Vec<_> = self.accesses.iter().filter(|it| it.kind.is_operation() && !it.text.is_empty()).collect();
         let Some((first, last)) = uses.first().zip(uses.last()) else { return String::new() };
         let names = match uses.iter().rfind(|it| it.file.action == FileAction::Renames) {
             Some(rename) => format!(" from {}", rename.text),

@@ -19,6 +19,7 @@ mod notes;
 mod open_calls;
 mod outcome;
 mod page;
+mod partner;
 mod places;
 pub(super) mod report;
 mod requests;

@@ -83,6 +83,9 @@ impl Story<'_> {
             let lines = if is_brief { wrapped(text) } else { vec![text.clone()] };
             page.push(&lines.join("\n"), *rank);
         }
+        if let Some(text) = self.explain_partner(schedule) {
+            page.push_paragraph(&text);
+        }
         self.push_waits(&mut page, if is_brief && is_about_hosts { 4 } else { 1 });
         let excerpt = Excerpt {
             passing: &compared.contrast.passing,

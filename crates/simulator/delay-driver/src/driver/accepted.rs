@@ -40,7 +40,9 @@ impl Accepted {
 
     /// The names that a search with these `settings` has looked for, and whether it has found them.
     pub fn results(&self, settings: &Settings) -> Vec<(String, bool)> {
-        let is_off = |name| Risk::ALL.iter().any(|risk| risk.name() == kind_of(name) && !risk.is_allowed_by(settings));
+        // A run may leave out the test that a finding of `other-tests` needs.
+        let may_be_missed = |risk: &Risk| *risk == Risk::OtherTests || !risk.is_allowed_by(settings);
+        let is_off = |name| Risk::ALL.iter().any(|risk| risk.name() == kind_of(name) && may_be_missed(risk));
         let searched = self.names.iter().filter(|(name, is_found)| **is_found || !is_off(name));
         searched.map(|(name, is_found)| (name.clone(), *is_found)).collect()
     }

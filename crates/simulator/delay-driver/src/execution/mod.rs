@@ -424,6 +424,11 @@ impl Execution {
     fn judge_end(&self, limits: Limits, passing: Option<Totals>) -> Outcome {
         let too_long = || Outcome::Unknown("it takes more steps than --max-steps allows".to_owned());
         Outcome::Failed(match (self.end, self.status & SIGNAL_MASK) {
+            _ if self.has(Fact::FailsInPair) => Failure::Test,
+            // What becomes of the partner afterwards does not count.
+            _ if self.has(Fact::EndsInPair) && self.end.is_programs_own() => return Outcome::Passed,
+            // The test's usual length says nothing about that of its partner.
+            (End::Cut, _) if self.has(Fact::HasPartner) => return too_long(),
             (End::TimedOut, _) => {
                 return Outcome::Unknown(format!(
                     "a schedule takes over {} s (see --budget)",

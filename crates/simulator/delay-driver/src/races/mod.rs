@@ -26,6 +26,7 @@ use delay_sim::{
 pub(crate) use functions::scenario_of_functions;
 pub(crate) use requests::is_match;
 pub use requests::{pair_key, pair_name};
+pub(crate) use searches::undisturbed_settings;
 use std::collections::BTreeMap;
 
 /// Whether the test has anything that [`explore`] would race.

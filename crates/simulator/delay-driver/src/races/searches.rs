@@ -19,7 +19,7 @@ use delay_sim::{
 pub(super) const BOUNDED_SCHEDULES_MAX: u64 = 400;
 
 /// The settings of the default schedule without any fault or risk, so that nothing happens that could not happen to a serial order.
-pub(super) fn undisturbed_settings(survey: &Survey) -> Settings {
+pub(crate) fn undisturbed_settings(survey: &Survey) -> Settings {
     let settings = Risk::only(&[], &survey.default.settings.with(Switch::AsWritten)).without(Switch::RealTime);
     Settings { faults: Vec::new(), ..settings }
 }

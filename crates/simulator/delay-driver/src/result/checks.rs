@@ -19,7 +19,10 @@ use crate::{
     survey::{Survey, Tried},
 };
 use Remark::{Claim, Detail, Note, Open};
-use delay_formats::numbers::{count, grouped};
+use delay_formats::{
+    numbers::{count, grouped},
+    protocol::Partners,
+};
 use delay_sim::wire::{Fact, Fault, Switch};
 use std::{collections::BTreeSet, time::Duration};
 
@@ -43,6 +46,9 @@ const CHILDREN: &str = "child processes ran for real, so the races inside them w
 const NOT_TRIED: &str = "some commands that change files were not interrupted or raced";
 const PARTLY_TRIED: &str = "a long command was interrupted and raced at only some of its changes; \
                             -v has the numbers, and a larger --budget tries more";
+const EXCLUDED_PAIRS: &str = "tests that share something did not run together if one has a server, a real child process, \
+                              a disposable path or nodes";
+const UNDECIDED_PAIRS: &str = "some tests that share something neither passed nor failed when they ran together";
 const FILES_STAY: &str = "its changes to disposable paths or the target directory were real and were not reset, so a race to create those files can be missed";
 const OTHER_ALLOCATOR: &str = "heap memory was not checked, because the test has an allocator of its own; \
                                use the system's allocator in tests";
@@ -184,8 +190,9 @@ impl Account<'_> {
                 self.searches(&mut row, &survey.memory, "with --check-memory, ", &Risk::MEMORY);
             }
             Check::Risk(Risk::Commands) => self.commands(&mut row),
-            // The rows of the baseline, of the incidents and of the requests cover these.
-            Check::Risk(Risk::ShortIo | Risk::TaskPanics | Risk::Outages | Risk::Requests) => {}
+            // The rows of the baseline, of the incidents and of the requests cover these. Pairs of tests run after all other searches, so
+            // the runner adds their row, which is `of_partners`.
+            Check::Risk(Risk::ShortIo | Risk::TaskPanics | Risk::Outages | Risk::Requests | Risk::OtherTests) => {}
             Check::Requests => {
                 row.add(Detail, races.claims.iter().chain(&races.lines));
                 row.add(Open, &races.doubts);
@@ -397,6 +404,16 @@ impl Account<'_> {
         let are_few = self.survey.incidents.as_ref().is_some_and(|it| !it.has_required(&self.driver.budget));
         self.driver.budget.is_cluster && are_few && !self.survey.has_outage_risk()
     }
+}
+
+/// The row for the pairs of a test. No pair is asked for by name, so none leaves the test open.
+pub(crate) fn of_partners(Partners { tried, excluded, undecided }: Partners) -> Vec<Remark> {
+    let mut row = Row::default();
+    row.add(Claim, (tried > 0).then(|| format!("also beside {}", count(tried, "other test"))));
+    row.add(Claim, (excluded + undecided > 0).then(|| format!("{} not tried", count(excluded + undecided, "pair"))));
+    row.add(Note, (excluded > 0).then_some(EXCLUDED_PAIRS));
+    row.add(Note, (undecided > 0).then_some(UNDECIDED_PAIRS));
+    row.remarks
 }
 
 /// How far the baseline has got, unless it is complete. `is_required` says whether a pass needs the whole baseline.

@@ -5,13 +5,14 @@
 
 use crate::{
     driver::Driver,
-    result::checks::{Account, Remark},
+    result::checks::{Account, Remark, of_partners},
     search::{Searched, strategies::Coverage},
     survey::Survey,
 };
 use delay_formats::{
     coverage::{Limit, LimitKind, Summary},
     numbers::{count, grouped},
+    protocol::{Finished, Partners},
 };
 use delay_sim::wire::{Fact, Switch};
 
@@ -95,6 +96,21 @@ impl Statement {
     pub fn details(&self) -> String {
         let doubts = self.doubts.iter().map(|doubt| format!("inconclusive: {doubt}"));
         self.lines.iter().cloned().chain(doubts).collect::<Vec<_>>().join("\n  ")
+    }
+}
+
+/// Adds what has become of its `partners` to the result of a test that has passed.
+pub fn add_partners(Finished { coverage, summary, .. }: &mut Finished, partners: Partners) {
+    let summary = summary.get_or_insert_default();
+    for remark in of_partners(partners) {
+        if let Remark::Claim(text) | Remark::Note(text) = &remark {
+            coverage.extend(["\n  ", text]);
+        }
+        match remark {
+            Remark::Claim(claim) => summary.clauses.push(claim),
+            Remark::Note(note) => summary.limits.push(LimitKind::Remark.of(note)),
+            _ => {}
+        }
     }
 }
 

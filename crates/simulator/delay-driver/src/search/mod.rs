@@ -306,7 +306,7 @@ fn search(
         // A test may have thousands of scenarios with a few schedules each.
         let is_checked = schedules % DETERMINISM_CHECK_PERIOD == 2
             && (schedules > 2 || requested.settings.scenario.is_none())
-            && requested.settings.trial.is_none();
+            && !requested.settings.is_confined();
         if is_checked
             && !searched.has_used_its_work()
             && searched.has_time_for(left(driver), DETERMINISM_CHECK_EXECUTIONS)

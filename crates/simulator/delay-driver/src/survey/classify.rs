@@ -66,7 +66,9 @@ impl Survey {
 /// Repeats a `finding` of another search with the check for data races. If the new execution fails after a race or a use of freed
 /// memory, the finding takes that execution, because its report shows both accesses.
 fn explain_by_memory(driver: &mut Driver, finding: &mut Finding) -> Result<(), Halt> {
-    let Settings { scenario: None, trial: None, incident: None, .. } = finding.schedule.settings else { return Ok(()) };
+    let Settings { scenario: None, trial: None, pair: None, incident: None, .. } = finding.schedule.settings else {
+        return Ok(());
+    };
     if finding.execution.culprit().is_none() {
         let schedule = finding.schedule.with(Switch::DataRaces);
         let execution = driver.narrate(&schedule)?;

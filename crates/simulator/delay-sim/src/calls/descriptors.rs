@@ -19,7 +19,7 @@ use crate::{
         Scheduler,
         node_clock::{NodeClock, deadline_after},
     },
-    turns::{Sim, conflicts},
+    turns::{Sim, conflicts, shared},
     wire::{End, FileAction, Kind, SOCKETS},
 };
 use libc::{c_ulong, itimerspec};
@@ -103,13 +103,14 @@ impl Descriptor<'_> {
                 self.sim.point(Kind::Write, Some(frames::site()).filter(|site| site.caller != 0), SOCKETS);
             }
             libc::S_IFSOCK | libc::S_IFIFO => _ = self.sim.before_socket_use(),
-            // Other threads can notice the close of a file only if that releases a lock.
+            // Other threads can notice the close of a file if that releases a lock, or if they look at its number.
             _ if is_locked => {
                 self.sim.before_file_use(Use::Write, || descriptor_path(fd));
                 narrate_result(self.sim.scheduler, FileAction::Unlocks, 0);
             }
-            _ => {}
+            _ => shared::before_close(self.sim),
         }
+        shared::changes_descriptors(self.sim);
         if self.sim.programs.are_in_use() {
             conflicts::touch_closed(self.sim, fd);
         }
@@ -191,6 +192,10 @@ impl Descriptor<'_> {
     /// `argument` is valid for this `command` of `fcntl`.
     unsafe fn fcntl(&mut self, command: i32, argument: usize) -> i32 {
         let (fd, number, host) = (self.fd, argument as i32, self.sim.scheduler.me().host);
+        let is_known = self.sim.devices.kernel.descriptors.description(fd).is_some();
+        if matches!(command, libc::F_GETFD | libc::F_GETFL) && !is_known && fcntl::real(fd, libc::F_GETFD, 0) < 0 {
+            shared::before_look_at_descriptors(self.sim);
+        }
         let (kernel, real) = (&self.sim.devices.kernel, || fcntl::real(fd, command, argument));
         let table = &kernel.descriptors;
         match command {

@@ -21,8 +21,8 @@ use crate::{
         },
         guard,
     },
-    turns::{Sim, conflicts::touch_file, incident::Faults, trial},
-    wire::{Fact, FileAction},
+    turns::{Sim, conflicts::touch_file, incident::Faults, shared, trial},
+    wire::{Fact, FileAction, Usage},
 };
 use libc::{AT_FDCWD, c_char, c_void, iovec, msghdr};
 use std::{ffi::CStr, path::Path, ptr};
@@ -56,6 +56,10 @@ impl Name<'_> {
         }
         self.sim.before_looking_at_files(|| resolve(name));
         expose_if_listed(self.sim, path);
+        shared::opens_descriptor(self.sim);
+        if flags & libc::O_ACCMODE != libc::O_RDONLY {
+            shared::note_path(self.sim, || resolve(name), Usage::Changes);
+        }
         if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 {
             narrate_file_change(self.sim.scheduler);
             self.touch_changed(name);
@@ -90,12 +94,13 @@ impl Name<'_> {
         fd
     }
 
-    /// With programs, the step of a call touches only one name. This adds a further `name` that the call may change.
+    /// With programs or a partner, the step of a call touches only one name. This adds a further `name` that the call may change.
     ///
     /// # Safety
     /// The path of the name is null or a C string.
     unsafe fn touch_changed(&mut self, name: At) {
-        if self.sim.programs.are_in_use() {
+        shared::note_path(self.sim, || resolve(name), Usage::Changes);
+        if shared::tells_files_apart(self.sim) {
             touch_file(self.sim, || resolve(name), Use::Write);
         }
     }
@@ -170,10 +175,19 @@ pub(super) unsafe fn own_path(sim: &mut Sim, path: *const c_char) -> *const c_ch
 /// # Safety
 /// `path` is null or a C string.
 unsafe fn expose_if_listed(sim: &mut Sim, path: *const c_char) {
-    let path = if path.is_null() { &[] } else { CStr::from_ptr(path).to_bytes() };
-    if (path.starts_with(b"/proc/") || path.starts_with(b"/dev/")) && path.windows(3).any(|part| part == b"/fd") {
+    if lists_descriptors(path) {
+        shared::before_look_at_descriptors(sim);
         expose(sim);
     }
+}
+
+/// Whether `path` leads into a directory with an entry for each descriptor.
+///
+/// # Safety
+/// `path` is null or a C string.
+pub(super) unsafe fn lists_descriptors(path: *const c_char) -> bool {
+    let path = if path.is_null() { &[] } else { CStr::from_ptr(path).to_bytes() };
+    (path.starts_with(b"/proc/") || path.starts_with(b"/dev/")) && path.windows(3).any(|part| part == b"/fd")
 }
 
 impl Descriptor<'_> {

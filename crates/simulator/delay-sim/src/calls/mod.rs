@@ -47,6 +47,7 @@ mod buffers;
 mod children;
 pub(crate) mod confined;
 mod descriptors;
+mod environment;
 mod file_locks;
 mod files;
 mod http_client;

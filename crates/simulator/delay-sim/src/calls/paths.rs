@@ -9,8 +9,8 @@ use crate::{
         files::{At, descriptor_path, narrate_result, resolve},
         guard::{self, executables},
     },
-    turns::Sim,
-    wire::{Fact, FileAction},
+    turns::{Sim, shared},
+    wire::{Fact, FileAction, Usage},
 };
 use libc::c_char;
 use std::{
@@ -61,6 +61,9 @@ pub(super) unsafe fn look_up<T: Copy + TryInto<u64>>(
     name @ (directory, path): At,
     call: impl FnOnce() -> T,
 ) -> T {
+    if files::lists_descriptors(path) {
+        shared::before_look_at_descriptors(sim);
+    }
     // std first asks with a null path whether the kernel has `statx`. An empty path stands for the open file `directory`.
     sim.before_looking_at_files(|| match path.as_ref() {
         None => PathBuf::new(),
@@ -238,8 +241,9 @@ fn temporary_stream() -> *mut libc::FILE {
 }
 
 wrap! {
-    fn getcwd(_sim, buffer: *mut c_char, size: usize) -> *mut c_char where guard::may_redirect(&[]) => {
-        working_directory(buffer, size)
+    fn getcwd(sim, buffer: *mut c_char, size: usize) -> *mut c_char {
+        shared::before_directory_use(sim, Usage::Reads);
+        if guard::may_redirect(&[]) { working_directory(buffer, size) } else { getcwd::real(buffer, size) }
     } else {
         if guard::is_outside_simulation() { return working_directory(buffer, size); }
     }

@@ -16,8 +16,9 @@ use crate::{
         Sim,
         conflicts::{self, Subject},
         programs::needs_real_process,
+        shared,
     },
-    wire::{Code, Kind, SOCKETS},
+    wire::{Code, Kind, SOCKETS, Usage},
 };
 use libc::{c_char, c_long};
 
@@ -254,10 +255,12 @@ unsafe fn made_pipe(sim: &mut Sim, fds: *mut [i32; 2], flags: i32, result: i32) 
 
 wrap! {
     fn chdir(sim, path: *const c_char) -> i32 as Stat {
+        shared::before_directory_use(sim, Usage::Changes);
         changed_directory(sim, chdir::real(path))
     }
 
     fn fchdir(sim, fd: i32) -> i32 {
+        shared::before_directory_use(sim, Usage::Changes);
         changed_directory(sim, fchdir::real(fd))
     }
 

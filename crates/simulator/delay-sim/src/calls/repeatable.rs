@@ -12,27 +12,14 @@ use crate::{
     turns::Sim,
     wire::{Fact, Kind, MILLISECOND, Pace, Site},
 };
-use libc::{c_char, c_void, timespec};
-use std::ffi::CStr;
+use libc::{c_void, timespec};
 
 /// The nanoseconds that a reading of a clock takes, where the program can notice that.
 const READING: u64 = 1_000;
 /// The same in a loop before the test has begun. Crates such as `fastant` calibrate the processor's counter there, in every execution.
 const CALIBRATION_READING: u64 = 200_000;
 
-/// The beginnings of the variables that the command sets for each run.
-const OUR_VARIABLES: [&str; 5] = ["CARGO", "INSTA_UPDATE", "INSTA_WORKSPACE_ROOT", "RUST_BACKTRACE", "TMPDIR"];
-
 impl Sim {
-    fn note_variable(&mut self, name: &str) {
-        self.scheduler.facts.push_new(Fact::FindsVariables, &name.to_owned());
-        let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic());
-        let is_of_test = self.programs.child().is_none() && frames::site().caller != 0;
-        if is_plain && is_of_test && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
-            self.scheduler.facts.push_new(Fact::ReadsVariables, &name.to_owned());
-        }
-    }
-
     /// The program asks for random bytes. Returns whether they come from the kernel, and not from the seed.
     fn draws_real_bytes(&mut self) -> bool {
         if self.scheduler.limits.is_narrated {
@@ -117,12 +104,6 @@ wrap! {
             hash_keys::remember(buffer.cast::<[u64; 2]>().read_unaligned());
         }
         filled
-    }
-
-    fn getenv(sim, name: *const c_char) -> *mut c_char {
-        let value = getenv::real(name);
-        if !value.is_null() { sim.note_variable(&CStr::from_ptr(name).to_string_lossy()); }
-        value
     }
 
     fn getentropy(sim, buffer: *mut c_void, length: usize) -> i32 {

@@ -6,15 +6,18 @@ use crate::{
     access::Address,
     devices::{Devices, hosts::offer_partition, incident::Call},
     kernel::{Answer, Endpoint, Object, Socket, descriptors::FdKind},
-    machine::errno::{answer, fail},
+    machine::{
+        errno::{answer, fail},
+        frames,
+    },
     real::{
         address,
         descriptor::{at_once, is_blocking, is_ready},
         files::own_socket,
         placeholders::{self, is_plain_option},
     },
-    turns::{Sim, incident::Faults, nodes},
-    wire::{Disruption, End, Fact, Fault, Site},
+    turns::{Sim, incident::Faults, nodes, shared},
+    wire::{Disruption, End, Fact, Fault, SharedKind, Site, Usage},
 };
 use libc::{c_void, sockaddr};
 use std::{
@@ -92,6 +95,7 @@ impl Descriptor<'_> {
         )?;
         let answer = answer_to_connect(self.sim, host, peer.host, site);
         self.sim.devices.race.connects(self.sim.scheduler, Some(peer.address));
+        note_port(self.sim, peer.address.port(), Usage::Reads);
         let is_own_port = self.sim.devices.kernel.was_bound(peer.address.port());
         let result = self.sim.devices.kernel.now(self.sim.scheduler).connect(socket, peer, answer);
         let (kernel, port) = (&self.sim.devices.kernel, peer.address.port());
@@ -186,6 +190,7 @@ impl Sim {
             return Err(libc::EADDRNOTAVAIL);
         }
         if address.port() != 0 {
+            note_port(self, address.port(), Usage::Changes);
             self.scheduler.facts.push_new(Fact::Binds, &Address::Tcp(address).binding());
             return self.devices.kernel.now(self.scheduler).bind(socket, address);
         }
@@ -195,8 +200,17 @@ impl Sim {
     }
 }
 
+/// Adds a `port` to the test's footprint, unless the kernel has handed that port out as a free one.
+fn note_port(sim: &mut Sim, port: u16, usage: Usage) {
+    let is_fixed = !sim.devices.kernel.was_bound(port) || sim.scheduler.facts.has(Fact::Binds);
+    if sim.devices.footprint.is_recorded && is_fixed {
+        shared::note(sim, SharedKind::Port, &port.to_string(), usage, frames::site());
+    }
+}
+
 /// Gives a new `socket` its descriptor, with the `SOCK_*` bits of `flags`.
 fn open_socket(sim: &mut Sim, socket: usize, flags: i32) -> i32 {
+    shared::opens_descriptor(sim);
     let mut kernel = sim.devices.kernel.as_it_is(sim.scheduler);
     let (new, flags) = (&kernel.sockets[socket], flags & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC));
     // Only a real socket shows whether the machine has IPv6.

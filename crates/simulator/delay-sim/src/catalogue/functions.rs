@@ -25,10 +25,10 @@ const MODELLED: &str = "
     pthread_spin_unlock pwrite pwrite64 pwritev pwritev2 pwritev64 pwritev64v2 quick_exit raise read readlink readlinkat readv
     realloc realpath recv recvfrom recvmmsg recvmsg remove removexattr rename renameat renameat2 rmdir scandir scandir64
     sched_getaffinity sched_getcpu sched_yield sem_post sem_trywait sem_wait send sendfile sendfile64 sendmmsg sendmsg sendto
-    setrlimit setrlimit64 setsid setsockopt setxattr shm_open shm_unlink shutdown sigaction sigaltstack signal sigprocmask sleep
+    setenv setrlimit setrlimit64 setsid setsockopt setxattr shm_open shm_unlink shutdown sigaction sigaltstack signal sigprocmask sleep
     socket socketpair splice stat stat64 statfs statfs64 statvfs statvfs64 statx symlink symlinkat sync syncfs syscall sysconf system
     time timerfd_create timerfd_gettime timerfd_settime tmpfile tmpfile64 truncate truncate64 umask unlink unlinkat usleep utime
-    utimensat utimes wait wait3 wait4 waitid waitpid write writev";
+    unsetenv utimensat utimes wait wait3 wait4 waitid waitpid write writev";
 
 /// The functions whose wrappers serve only the test.
 const ONLY_FOR_TEST: &str = "
@@ -66,7 +66,7 @@ const HARMLESS: [&str; 10] = [
     // The environment, the user and the machine.
     "clearenv clock_getres confstr endgrent endpwent get_nprocs_conf getegid geteuid getgid getgrent getgrgid getgrnam getgrouplist
      getgroups gethostname getloadavg getlogin getpwent getpwnam getpwuid getresgid getresuid getrlimit getuid putenv secure_getenv
-     setenv setgrent setpwent sysinfo uname unsetenv",
+     setgrent setpwent sysinfo uname",
     // Terminals and addresses.
     "cfgetispeed cfgetospeed cfmakeraw cfsetispeed cfsetospeed cfsetspeed cmsg_nxthdr freeaddrinfo freeifaddrs gai_strerror getifaddrs
      if_indextoname if_nametoindex isatty res_init tcdrain tcflush tcgetattr tcgetpgrp tcsetattr ttyname",

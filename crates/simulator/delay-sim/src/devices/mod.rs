@@ -7,6 +7,7 @@ pub(crate) mod children;
 mod conditions;
 pub(crate) mod disk;
 pub(crate) mod fault_points;
+pub(crate) mod footprint;
 pub(crate) mod guards;
 pub(crate) mod handlers;
 pub(crate) mod hosts;
@@ -30,6 +31,7 @@ use crate::{
 use children::Children;
 use conditions::Conditions;
 use fault_points::FaultPoints;
+use footprint::Footprint;
 use guards::Guards;
 use handlers::Handlers;
 use hosts::Hosts;
@@ -60,6 +62,7 @@ pub(crate) struct Devices {
     pub(crate) handlers: Handlers,
     pub(crate) sqlite: Sqlite,
     pub(crate) conditions: Conditions,
+    pub(crate) footprint: Footprint,
 }
 
 impl Devices {
@@ -85,6 +88,7 @@ impl Devices {
             handlers,
             sqlite,
             conditions,
+            footprint: Footprint::new(&schedule.settings, limits),
         }
     }
 

@@ -62,8 +62,8 @@ impl Functions {
     }
 }
 
-/// The name in the last line of a sorted `list` whose function starts at or before `address`.
-fn name_at(mut list: &[u8], address: u32) -> Option<&str> {
+/// The name in the last line of a sorted `list` whose function or static starts at or before `address`.
+pub(crate) fn name_at(mut list: &[u8], address: u32) -> Option<&str> {
     let mut found = None;
     while !list.is_empty() {
         let start = list[..list.len() / 2].iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);

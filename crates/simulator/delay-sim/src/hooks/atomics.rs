@@ -10,6 +10,7 @@ use crate::{
     turns::{
         self, Sim,
         memory::{enter_model, settle},
+        shared,
     },
     wire::{Code, Fact, Kind},
 };
@@ -156,15 +157,20 @@ fn take_step(request: Request<'_>) -> Option<u128> {
         Use::Read => Kind::Read,
         Use::Write | Use::Count => Kind::Write,
     };
-    sim.before(call, kind, address);
-    if !call.is_logging {
+    let may_race = !call.is_logging || shared::logging_races(&sim, address);
+    sim.before(Call { is_logging: !may_race, ..call }, kind, address);
+    if sim.devices.footprint.is_recorded {
+        shared::note_atomic(&mut sim, call, (address, peek() as u8), usage(is_refcount));
+    }
+    if may_race {
         // Others may have changed the word meanwhile.
         let usage = usage(is_refcount);
         let read = (usage == Use::Read).then(|| peek() as u64);
-        let line = sim.overlapping_line(call.site);
+        let line = if call.is_logging { 0 } else { sim.overlapping_line(call.site) };
         sim.scheduler.touch_word(Touch { address, usage, read }, line);
         if !sim.outside.servers.links.is_empty()
             && call.site.caller != 0
+            && !call.is_logging
             && usage != Use::Count
             && let Some(stack) = frames::stack_hash()
         {

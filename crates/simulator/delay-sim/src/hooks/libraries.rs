@@ -60,6 +60,7 @@ pub(super) fn hear_library(sim: &mut Sim, hook: LibraryHook, text: &str) -> bool
                 event.text = Text(header.to_owned());
             }
         }
+        LibraryHook::ScopesSubscriber => sim.scheduler.facts.learn(Fact::ScopesSubscriber),
         LibraryHook::CallsMethod => _ = add_statement(sim, Act::Call, &format!("calls {text}")),
         LibraryHook::WantsStatements => return Sqlite::is_logged(sim.scheduler),
         LibraryHook::Statement => sim.devices.sqlite.executes(sim.scheduler, first, frames::site().own, rest),

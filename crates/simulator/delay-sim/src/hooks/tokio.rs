@@ -212,7 +212,8 @@ impl Sim {
                     scheduler.facts.forget(Fact::DrawsHashKeys);
                 }
                 scheduler.clock.align();
-                (devices.tasks.is_tokio_test, scheduler.clock.is_held) = (true, true);
+                scheduler.clock.is_held = true;
+                devices.tasks.is_tokio_test |= !scheduler.me().is_partner;
             }
             hook::Runtime::MayConvert if scheduler.has(Switch::AsWritten) => {
                 scheduler.facts.learn(Fact::MayConvert);

@@ -309,6 +309,11 @@ pub(crate) fn is_called_by_rust() -> bool {
     callers().next().is_some_and(|(address, _)| has_mark(address, RUST))
 }
 
+/// Whether that function belongs to std, or is other glue in Rust.
+pub(crate) fn is_called_by_std() -> bool {
+    callers().next().is_some_and(|(address, code)| code == Code::Glue && has_mark(address, RUST))
+}
+
 /// The addresses of this thread's stack.
 pub(crate) fn own_stack() -> Range<usize> {
     STACK.get().0..STACK.get().1

@@ -1,11 +1,11 @@
 //! What the test prints, and the panics that show there.
 
-use super::descriptor;
+use super::{descriptor, driver};
 use crate::{
     devices::{Devices, guards::FailurePlace},
     machine::frames,
-    scheduler::Scheduler,
-    wire::{Act, Kind, Site},
+    scheduler::{Scheduler, pair},
+    wire::{Act, Fact, Kind, Site},
 };
 
 /// What a narrated execution may print, and beyond that after each panic. Any other prints to no file.
@@ -38,7 +38,12 @@ impl Output {
     pub(crate) fn print(&mut self, scheduler: &mut Scheduler, devices: &mut Devices, fd: i32, bytes: &[u8]) -> isize {
         let offset = if scheduler.limits.is_narrated { descriptor::real_position(fd) } else { -1 };
         let offset = usize::try_from(offset).ok();
-        if is_panic(bytes) {
+        if pair::hears_failure(scheduler, bytes) {
+            driver::tell(Fact::FailsInPair.into());
+        }
+        // Only the test's own failure counts, so a panic of its partner is only output.
+        if is_panic(bytes) && !scheduler.me().is_partner {
+            devices.footprint.keep_disturbances();
             let site = Site { caller: frames::panicking(), ..Site::default() };
             if scheduler.limits.is_narrated {
                 scheduler.set_stack(frames::panicking_stack());

@@ -55,6 +55,7 @@ fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     devices.hosts.judge_exits(scheduler);
     sleepers::races_with_background_timers(scheduler);
     let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, end, .. } = scheduler;
+    devices.footprint.report(facts);
     io_errors.judge_at_end(*end, facts);
     log.hand_over();
     if overlaps.mark_overlaps(log, &schedule.settings) {

@@ -31,7 +31,8 @@ impl Scheduler {
     /// The running process calls `block_on`.
     pub(crate) fn blocks_on(&mut self) {
         self.workloads.uses_runtime(self.processes[self.current].host, &mut self.facts);
-        let is_first = self.body.process.is_none() && self.me().polled_by.is_none() && self.me().program == TEST;
+        let is_of_test = self.me().program == TEST && !self.me().is_partner;
+        let is_first = self.body.process.is_none() && self.me().polled_by.is_none() && is_of_test;
         if is_first || self.current == BODY && !self.is_body() {
             (self.body.process, self.body.depth) = (Some(self.current), 0);
         }

@@ -14,6 +14,7 @@ pub(crate) mod library_threads;
 mod light;
 pub(crate) mod node_clock;
 mod overtime;
+pub(crate) mod pair;
 pub(crate) mod programs;
 pub(crate) mod queue;
 mod recording;
@@ -137,6 +138,8 @@ pub(crate) struct Process {
     pub(crate) program: usize,
     /// The number of the command that it is part of (`wire/commands.rs`), or 0.
     pub(crate) command: u32,
+    /// True if the process belongs to the test's partner (`pair.rs`).
+    pub(crate) is_partner: bool,
     pub(crate) signals: Signals,
     pub(crate) tie: Tie,
     pub(crate) has_ended: bool,
@@ -218,6 +221,7 @@ pub(crate) struct Scheduler {
     /// The index of the running process.
     pub(crate) current: usize,
     pub(crate) body: Body,
+    pair: pair::Progress,
     pub(crate) steps: u32,
     /// See [`Fact::KernelWork`].
     pub(crate) kernel_work: u64,
@@ -262,6 +266,7 @@ impl Scheduler {
             is_incident: schedule.settings.incident.is_some(),
             is_light: schedule.is_light(limits),
             short_turn: ShortTurn::default(),
+            pair: pair::Progress::default(),
             turns_digest: 0,
             kernel_work: 0,
             processes: vec![Process::default()],
@@ -306,7 +311,7 @@ impl Scheduler {
         let own = self.schedule.deviations.iter().filter(|deviation| deviation.process == name);
         let deviations = own.map(|it| ((it.label, it.nth), it.alternative)).collect();
         let hash = mix_bytes(self.schedule.seed, &name);
-        let Process { host, program, command, tie, .. } = *self.me();
+        let Process { host, program, command, is_partner, tie, .. } = *self.me();
         let tie = if tie == Tie::Orphan { tie } else { Tie::Host };
         let parent = self.current;
         let signals = Signals { mask: self.me().signals.mask, ..Signals::default() };
@@ -319,6 +324,7 @@ impl Scheduler {
             host,
             program,
             command,
+            is_partner,
             signals,
             tie,
             ..Process::default()
@@ -327,13 +333,16 @@ impl Scheduler {
     }
 
     pub(crate) fn add_thread(&mut self, site: Site) -> usize {
+        if let Some(test) = pair::add_test(self) {
+            return test;
+        }
         if let Some(caller) = self.me().next_caller.take() {
             let thread = self.add(format!("{CALLER}{caller}"), Site::default());
             self.make_ready(thread);
             return thread;
         }
         let me = &self.processes[self.current];
-        if me.program != programs::TEST {
+        if me.program != programs::TEST || me.is_partner {
             let name = programs::numbered(self, &format!("{}thread", programs::split_name(&me.name).0));
             return programs::add_thread(self, name, (me.program, me.host), site);
         }

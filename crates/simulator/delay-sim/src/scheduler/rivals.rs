@@ -1,6 +1,6 @@
 //! What the running process does to others: it orders their steps, races with them, or ends their delays.
 
-use super::{Scheduler, queue::Turn};
+use super::{Scheduler, pair, queue::Turn};
 use crate::{
     history::races::{Moment, Touch},
     wire::Fact,
@@ -44,10 +44,15 @@ impl Scheduler {
             return;
         }
         self.delays.sweep.touch(address, usage, self.steps);
-        let (moment, log) = (self.moment(self.current), &mut self.history.log);
-        self.history.races.access(touch, moment, &self.processes[self.current].past, log.last_step, |entry| {
-            log.entries[entry as usize].meet_rival(moment.step);
-        });
+        let moment = self.moment(self.current);
+        if self.facts.has(Fact::HasPartner) {
+            pair::find_races(self, touch);
+        } else {
+            let log = &mut self.history.log;
+            self.history.races.access(touch, moment, &self.processes[self.current].past, log.last_step, |entry| {
+                log.entries[entry as usize].meet_rival(moment.step);
+            });
+        }
         if line != 0 && self.finds_overlaps() {
             self.history.overlaps.touch(
                 touch,

@@ -21,9 +21,10 @@ use crate::{
     places::{PLACES_ENV, Places, REPLIES_EXTENSION},
     real::{assembly, driver, guard},
     scheduler::{Scheduler, programs::TEST},
-    turns::{Sim, programs},
+    turns::{Sim, programs, shared},
     wire::{
-        ASSEMBLY_EXTENSION, End, FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV, Schedule,
+        ASSEMBLY_EXTENSION, End, FUNCTIONS_EXTENSION, Fact, Limits, MAP_ENV, OUTPUT_ENV, REQUEST_ENV,
+        STATICS_EXTENSION, Schedule,
         executable::{EXECUTABLES_ENV, Executable},
         preload::{self, PRELOAD_ENV},
     },
@@ -157,6 +158,7 @@ unsafe fn serve(map: &OsStr, padding: &[u8]) -> io::Result<()> {
     // A fast build has no map.
     frames::set_map(if map.is_empty() { Vec::new() } else { fs::read(map)? });
     let functions = read_functions(map.as_ref(), prepare_loader(padding)?)?;
+    shared::set_statics(map_for_good(&Path::new(map).with_extension(STATICS_EXTENSION)).unwrap_or_default());
     // A snapshot relies on one arena, since it checks only the total size of the mappings. Threads take turns, so one is enough.
     libc::mallopt(libc::M_ARENA_MAX, 1);
     signals::catch();

@@ -1,4 +1,4 @@
-//! Decides which calls on files, pipes and programs conflict, once the test has started a program.
+//! Decides which calls on files, pipes and programs conflict, once the test has started a program or has a partner.
 //!
 //! Threads mostly race in memory, so one word for all files and one for all sockets is exact enough for them. Programs share nothing
 //! but the kernel, and would then race at every call. So here each file, name and pipe has a word of its own. Such a call still
@@ -6,7 +6,7 @@
 //!
 //! Reading from a pipe and writing to it do not conflict, since the reader gets the same bytes in either order.
 
-use super::Sim;
+use super::{Sim, shared::tells_files_apart};
 use crate::{
     history::races::Use,
     kernel::descriptors::Inode,
@@ -70,7 +70,7 @@ fn inode_at(path: &Path) -> Option<Inode> {
 
 /// The running process reads or changes the file at `path`. An empty path stands for all files.
 pub(crate) fn touch_file(sim: &mut Sim, path: impl FnOnce() -> std::path::PathBuf, usage: Use) {
-    if !sim.programs.are_in_use() || sim.scheduler.is_light {
+    if !tells_files_apart(sim) || sim.scheduler.is_light {
         return sim.touch(FILES, Use::Write);
     }
     let path = path();

@@ -1,6 +1,6 @@
 //! The steps before calls on files.
 
-use super::{Sim, conflicts::touch_file, incident::Faults, nodes, programs::needs_real_process, trial};
+use super::{Sim, conflicts::touch_file, incident::Faults, nodes, programs::needs_real_process, shared, trial};
 use crate::{
     catalogue::{Class, proc_paths},
     devices::{disk::Inode, fault_points::Before, incident::Call},
@@ -12,7 +12,7 @@ use crate::{
         guard::journals,
     },
     scheduler::programs::TEST,
-    wire::{FILES, Fault, FileAction, Kind, Site},
+    wire::{FILES, Fault, FileAction, Kind, Site, Usage},
 };
 use std::{
     ops::Range,
@@ -49,6 +49,7 @@ impl Sim {
             check_path(self, &path());
         }
         narrate_file(self.scheduler, &path);
+        shared::note_path(self, &path, if usage == Use::Read { Usage::Reads } else { Usage::Changes });
         touch_file(self, path, usage);
     }
 

@@ -19,6 +19,7 @@ pub(crate) mod incident;
 pub(crate) mod memory;
 pub(crate) mod nodes;
 pub(crate) mod programs;
+pub(crate) mod shared;
 pub(crate) mod signals;
 mod steps;
 pub(crate) mod threads;
@@ -106,11 +107,9 @@ impl Sim {
         if schedule.needs_no_stacks(*limits) {
             frames::skip_walks();
         }
-        // A trial repeats a command, so it must not reach a server even if another schedule has opened one.
-        let access = match schedule.settings.trial {
-            Some(_) => Access { has_real_ports: access.has_real_ports, ..Access::default() },
-            None => access,
-        };
+        // A trial or a pair must not reach a server, even if another schedule has opened one.
+        let confined = Access { has_real_ports: access.has_real_ports, ..Access::default() };
+        let access = if schedule.settings.is_confined() { confined } else { access };
         LOG_LEVEL.store(limits.log_level, Ordering::Relaxed);
         let state = Box::new(State {
             devices: Devices::new(schedule, *limits),
@@ -228,6 +227,7 @@ impl Sim {
             self.scheduler.facts.learn(Fact::HasLastingChild);
         }
         self.programs.commands.end_all();
+        shared::find_initialised_statics(self);
         self.outside.send_last_requests(self.scheduler, self.devices);
         self.outside.clean_up(self.scheduler, self.devices);
         self.memory.report_count(self.scheduler);

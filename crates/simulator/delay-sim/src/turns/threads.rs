@@ -8,8 +8,9 @@ use crate::{
         frames,
         gates::{self, Gate},
     },
-    scheduler::{Wait, programs},
-    wire::{Kind, Site, Switch},
+    real::driver,
+    scheduler::{Wait, pair, programs},
+    wire::{Fact, Kind, Site, Switch},
 };
 use libc::{c_void, pthread_t};
 use std::{ptr, sync::LazyLock};
@@ -35,6 +36,9 @@ extern "C" fn end_after(rounds: *mut c_void) {
     } else if let Some(mut sim) = Sim::enter() {
         let me = sim.scheduler.current;
         sim.scheduler.me().has_ended = true;
+        if me == BODY && pair::of(sim.scheduler).is_some() {
+            driver::tell(Fact::EndsInPair.into());
+        }
         sim.memory.release(thread_key(sim.threads.gates[&me]));
         sim.scheduler.narrate(Kind::Exits, Site::default(), 0);
         sim.scheduler.wake(usize::MAX, |wait| *wait == Wait::End(me));
@@ -52,6 +56,9 @@ pub(crate) fn begin(gate: &'static Gate, routine: Routine, argument: *mut c_void
     unsafe { sim.programs.begin_thread() };
     sim.memory.acquire(thread_key(gate));
     sim.memory.trust(frames::own_stack);
+    if let Some((wait, deadline)) = pair::wait_before_start(sim.scheduler) {
+        sim.pause(wait, deadline);
+    }
     sim.resume();
     drop(sim);
     // SAFETY: the value is only a number.

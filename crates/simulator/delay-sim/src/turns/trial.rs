@@ -76,9 +76,9 @@ pub(crate) fn follow(sim: &mut Sim, command: Command, process: usize, program: O
     }
 }
 
-/// The running process is about to do something that a trial must not do. `why` says what that is.
+/// The running process is about to do something that a trial or a pair of tests must not do. `why` says what that is.
 pub(crate) fn hinder(sim: &mut Sim, why: &str) {
-    if sim.programs.commands.trial.is_some() {
+    if sim.programs.commands.trial.is_some() || sim.scheduler.schedule.settings.pair.is_some() {
         sim.end(End::Unsupported, why);
     }
     let number = sim.scheduler.me().command;

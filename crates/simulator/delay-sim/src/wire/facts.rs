@@ -5,6 +5,7 @@ use super::{
     fact_set::{Fact, Item},
     incident::{Incident, Scale},
     memory::Culprit,
+    pairs::SharedUse,
     schedule::Deviation,
     settings::Fault,
 };
@@ -248,6 +249,19 @@ facts! {
     Raced: RacingSteps = "raced",
     /// The calls of a race run one after another, and the call with this name has begun and not returned.
     OpenCall: String = "open-call",
+    /// What the test shares with the others of its binary. Only the default schedule reports this.
+    Footprint: Vec<SharedUse> = "footprint",
+    /// The program has given a thread a subscriber of its own, so `tracing`'s cache of call sites can be wrong for that thread.
+    ScopesSubscriber = "scopes-subscriber",
+    /// The test runs beside the partner with this name.
+    HasPartner: String = "has-partner",
+    /// Beside a partner, the test's function has ended.
+    EndsInPair = "ends-in-pair",
+    /// Beside a partner, libtest has reported the test as failed.
+    FailsInPair = "fails-in-pair",
+    /// The things that the test has used after its partner had changed them, with the most likely cause first. Each has two items: the
+    /// partner's change, and the test's use. Only a narrated execution reports this.
+    Disturbances: Vec<SharedUse> = "disturbances",
     /// For every few milliseconds of processor time, the running code of a dependency, or 0.
     Samples: Addresses = "samples",
 }
@@ -266,6 +280,7 @@ items!(
     FaultPoint,
     JoinedPanic,
     RacingSteps,
+    SharedUse,
     SocketUse,
     Suspect,
     UnracedRequest

@@ -21,6 +21,8 @@ named! {
         Statement = "statement",
         /// With the text of an [`Act::Log`](super::Act::Log), a line break, and the message.
         Log = "log",
+        /// `tracing` gives the running thread a subscriber of its own.
+        ScopesSubscriber = "scopes subscriber",
         /// With the path of a gRPC method that a client calls.
         CallsMethod = "calls method",
     }

@@ -15,6 +15,7 @@ pub mod hook;
 mod incident;
 mod library;
 mod memory;
+mod pairs;
 pub mod preload;
 mod reply;
 mod schedule;
@@ -35,6 +36,7 @@ pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};
 pub use library::LibraryHook;
 pub use memory::Culprit;
+pub use pairs::{ENVIRONMENT_LOCK, PARTNER, Pair, STATICS_EXTENSION, SharedKind, SharedUse, Start, Usage};
 pub use reply::{
     Candidate, Effect, Event, FILES, FileAction, FileCall, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS,
     ServerExchange, Taken, Totals, WITHIN_CALL,

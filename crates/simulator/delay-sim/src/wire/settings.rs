@@ -1,6 +1,6 @@
 //! The settings of a schedule, whose text saved traces hold.
 
-use super::{commands::Trial, incident::Incident};
+use super::{commands::Trial, incident::Incident, pairs::Pair};
 use crate::{scenario::Scenario, text::named};
 use std::{fmt, str::FromStr};
 
@@ -89,6 +89,8 @@ named! {
         NoOutages = "no-outages",
         /// The execution does not report the programs that change files, so none of them gets a [`Trial`].
         NoCommands = "no-commands",
+        /// The execution does not report what the test shares, so the test gets no [`Pair`].
+        NoOtherTests = "no-other-tests",
         /// Plain accesses are checked for data races. This needs a build for `--check-memory`.
         DataRaces = "data-races",
         /// An atomic load may return an older value, where its ordering allows that. This needs the same build.
@@ -119,6 +121,7 @@ pub struct Settings {
     pub date: Option<u64>,
     pub scenario: Option<Scenario>,
     pub trial: Option<Trial>,
+    pub pair: Option<Pair>,
     /// A schedule with an incident has no deviations.
     pub incident: Option<Incident>,
     /// The names of the executables that run as real processes, or [`Self::ALL_BINARIES`].
@@ -156,6 +159,7 @@ impl Settings {
             date: None,
             scenario: None,
             trial: None,
+            pair: None,
             incident: None,
             real_binaries: Vec::new(),
         }
@@ -204,6 +208,11 @@ impl Settings {
         self.scenario.is_some() || self.trial.is_some()
     }
 
+    /// Whether the driver forces a collision, which must not reach a server, a real child process or a real file.
+    pub fn is_confined(&self) -> bool {
+        self.trial.is_some() || self.pair.is_some()
+    }
+
     /// Whether a task may be late, in either way.
     pub fn has_lateness(&self) -> bool {
         self.has(Switch::SlowTasks) || self.has(Switch::Cancellation)
@@ -229,6 +238,7 @@ impl fmt::Display for Settings {
         self.real_binaries.iter().try_for_each(|name| write!(f, " real={name}"))?;
         self.incident.as_ref().map_or(Ok(()), |incident| write!(f, " incident={incident}"))?;
         self.trial.map_or(Ok(()), |trial| write!(f, " trial={trial}"))?;
+        self.pair.as_ref().map_or(Ok(()), |pair| write!(f, " pair={pair}"))?;
         self.scenario.as_ref().map_or(Ok(()), |scenario| write!(f, " race={scenario}"))
     }
 }
@@ -250,6 +260,9 @@ impl FromStr for Settings {
                 Some(("race", scenario)) => settings.scenario = Some(scenario.parse()?),
                 Some(("trial", trial)) => {
                     settings.trial = Some(trial.parse().map_err(|()| format!("`{trial}` is not a trial"))?);
+                }
+                Some(("pair", pair)) => {
+                    settings.pair = Some(pair.parse().map_err(|()| format!("`{pair}` is not a pair of tests"))?);
                 }
                 Some(("incident", incident)) => settings.incident = Some(incident.parse()?),
                 Some(_) => settings.faults.push(parse_fault(word)?),
@@ -277,6 +290,7 @@ mod tests {
             ("tokio rr revision=5 incident=crash,host:a,at:3;", 5, None),
             ("tokio rr revision=6 incident=slow-disks,host:a,call:1,for:9,amount:2;", 6, None),
             ("tokio rr revision=8 trial=2:in-turn:0:", 8, None),
+            ("tokio rr revision=8 pair=second,20,cart::pays,", 8, None),
         ] {
             let settings: Settings = text.parse().unwrap();
             assert_eq!((settings.revision, settings.date, settings.to_string().as_str()), (revision, date, text));

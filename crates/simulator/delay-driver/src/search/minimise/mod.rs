@@ -11,7 +11,9 @@ use crate::{
     search::{find_execution, strategies::Sampler},
 };
 use delay_formats::shrink::remove_unneeded;
-use delay_sim::wire::{Branch, Deviation, Effect, End, Explorer, Fact, LATENESS, Pace, Schedule, Switch, Taken, delay};
+use delay_sim::wire::{
+    Branch, Deviation, Effect, End, Explorer, Fact, LATENESS, Pace, Schedule, Settings, Switch, Taken, delay,
+};
 use std::{collections::BTreeSet, rc::Rc, time::Duration};
 
 /// The maximum number of schedules in one search for a simpler schedule with the same failure.
@@ -127,6 +129,7 @@ pub fn confirm(
         driver: &mut *driver,
         failure,
     };
+    let schedule = &minimiser.prefer_alone(schedule)?;
     let schedule = match &schedule.settings.incident {
         Some(_) => minimiser.reduce_incident(schedule)?,
         None => minimiser.reduce_delays(schedule)?,
@@ -248,6 +251,12 @@ impl Minimiser<'_> {
             }
         }
         Ok(schedule)
+    }
+
+    /// A failure that does not need the test's partner is one of the test itself.
+    fn prefer_alone(&mut self, schedule: &Schedule) -> Result<Schedule, Halt> {
+        let alone = Schedule { settings: Settings { pair: None, ..schedule.settings.clone() }, ..schedule.clone() };
+        Ok(if alone != *schedule && self.still_fails(&alone)? { alone } else { schedule.clone() })
     }
 
     /// A failure that does not need its unusual number of processors is no risk.

@@ -36,7 +36,7 @@ use inodes::Inodes;
 pub(crate) use inodes::{descriptor_of, descriptor_path};
 use libc::c_char;
 use locks::Locks;
-pub(crate) use narration::{narrate_file, narrate_file_change, narrate_old_name, narrate_result};
+pub(crate) use narration::{absolute, narrate_file, narrate_file_change, narrate_old_name, narrate_result};
 use std::{
     collections::BTreeMap,
     env,

@@ -13,7 +13,7 @@ use std::path::{self, Component, Path, PathBuf};
 /// The absolute path by which the test knows a file. `path` may be relative, or begin with that of a descriptor.
 ///
 /// Links are not resolved, because `realpath` would call `malloc` and so shift the program's later addresses.
-fn absolute(path: &Path) -> Option<PathBuf> {
+pub(crate) fn absolute(path: &Path) -> Option<PathBuf> {
     let below_descriptor = |start| moved(path, start, &opened_path(start)?);
     let path = guard::exempt(|| path.ancestors().find_map(below_descriptor).or_else(|| path::absolute(path).ok()))?;
     let mut direct = PathBuf::new();

@@ -1,0 +1,235 @@
+//! Chooses the pairs of a run from the footprints of its tests.
+//!
+//! A test's candidates are the tests of its binary that change a thing which it uses. A binary with thousands of tests has millions of
+//! those, so each test considers only a few for each thing: the nearest by name for each line that changes the thing. libtest starts
+//! tests in that order, so those are also the ones that overlap. The pairs are then taken by rank until their work is used up, and
+//! a pair loses rank for each earlier one with the same thing and the same two lines.
+
+use super::Partner;
+use crate::search::allowance::WORK_PER_SECOND;
+use delay_formats::protocol::Footprint;
+use delay_sim::wire::{SharedKind, SharedUse, Usage};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+/// The pairs of a run get this much work, and one part in so many of what the tests have taken on their own.
+const WORK_MIN: u64 = WORK_PER_SECOND;
+const PARTS: u64 = 8;
+
+/// For one thing, a test considers this many of the lines that change it, and this many tests for each line.
+const LINES_MAX: usize = 6;
+const TESTS_PER_LINE: usize = 3;
+
+/// From this rank on, a thing is mostly a counter or a cache. The same two lines then get only so many pairs.
+const UNLIKELY_RANK: u32 = 2;
+const UNLIKELY_PAIRS_MAX: u32 = 2;
+
+/// The start of a pair's process, in steps.
+const START_WORK: u64 = 40_000;
+
+/// The search of an overlap gets at least and at most the work of this many schedules, depending on how many pairs there are.
+const SCHEDULES_MIN: u64 = 12;
+const SCHEDULES_MAX: u64 = 150;
+
+/// How the project runs a test among the others.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Isolation {
+    /// nextest gives the test a process of its own, so it shares only ports and files.
+    pub has_own_process: bool,
+    /// No other test runs at the same time.
+    pub runs_alone: bool,
+    /// The test groups of nextest that it is in.
+    pub groups: BTreeSet<String>,
+}
+
+impl Isolation {
+    fn may_overlap(&self, other: &Self) -> bool {
+        !self.runs_alone && !other.runs_alone && self.groups.is_disjoint(&other.groups)
+    }
+}
+
+/// A test that has no failure of its own.
+#[derive(Debug)]
+pub struct Member<'a> {
+    pub binary: &'a str,
+    pub name: &'a str,
+    pub footprint: &'a Footprint,
+    pub isolation: &'a Isolation,
+    /// The test is to get partners. Otherwise it can only be one.
+    pub wants_partners: bool,
+}
+
+/// The partners of one test.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Chosen {
+    pub partners: Vec<Partner>,
+    /// How many further tests would be partners, if neither of the two reached outside the simulation.
+    pub excluded: u64,
+}
+
+/// A binary, and a thing within it.
+type Thing<'a> = (&'a str, SharedKind, &'a str);
+
+/// A use by one test, and a change of the same thing by another.
+struct Candidate<'a> {
+    test: usize,
+    partner: usize,
+    used: &'a SharedUse,
+    change: &'a SharedUse,
+    /// How many candidates the test has had for this thing before.
+    nth: u32,
+}
+
+fn is_outside_process(kind: SharedKind) -> bool {
+    matches!(kind, SharedKind::Port | SharedKind::Path)
+}
+
+/// Whether a change by another test can affect this `used` thing of a `member`.
+fn is_exposed(member: &Member<'_>, used: &SharedUse) -> bool {
+    match used.kind {
+        kind if member.isolation.has_own_process => is_outside_process(kind),
+        SharedKind::Descriptors => used.usage == Usage::Reads,
+        SharedKind::Logger => member.footprint.scopes_subscriber,
+        _ => true,
+    }
+}
+
+struct Suite<'a> {
+    /// By binary and name.
+    members: Vec<&'a Member<'a>>,
+    uses: &'a [Vec<SharedUse>],
+    /// For each thing and each line that changes it: the tests that do so, in their order.
+    changes: BTreeMap<Thing<'a>, Vec<Vec<(usize, &'a SharedUse)>>>,
+}
+
+impl<'a> Suite<'a> {
+    fn new(members: Vec<&'a Member<'a>>, uses: &'a [Vec<SharedUse>]) -> Self {
+        let mut by_line = BTreeMap::<_, Vec<_>>::new();
+        for (test, uses) in uses.iter().enumerate() {
+            for change in uses.iter().filter(|it| it.usage != Usage::Reads) {
+                let thing = (members[test].binary, change.kind, change.name.0.as_str());
+                by_line.entry((thing, change.site.caller)).or_default().push((test, change));
+            }
+        }
+        let mut changes = BTreeMap::<_, Vec<Vec<(usize, &SharedUse)>>>::new();
+        for ((thing, _), tests) in by_line {
+            changes.entry(thing).or_default().push(tests);
+        }
+        // A line that few tests reach says most about those tests.
+        for lines in changes.values_mut() {
+            lines.sort_by_key(|tests| (tests[0].1.rank(), tests.len()));
+        }
+        Self { members, uses, changes }
+    }
+
+    fn changes_of(&self, test: usize, used: &'a SharedUse) -> &[Vec<(usize, &'a SharedUse)>] {
+        self.changes.get(&(self.members[test].binary, used.kind, &used.name.0)).map_or(&[], Vec::as_slice)
+    }
+
+    fn candidates(&self, test: usize) -> Vec<Candidate<'a>> {
+        let (member, mut candidates, mut things) = (self.members[test], Vec::new(), BTreeSet::new());
+        // The last use of a thing is mostly the one that the test checks.
+        let uses = self.uses[test].iter().rev().filter(|it| member.wants_partners && is_exposed(member, it));
+        for used in uses.filter(|it| things.insert((it.kind, &it.name.0))) {
+            let mut nearest: Vec<(usize, &SharedUse)> = Vec::new();
+            for tests in self.changes_of(test, used).iter().filter(|it| it.len() > 1 || it[0].0 != test).take(LINES_MAX)
+            {
+                let at = tests.partition_point(|(other, _)| *other < test);
+                let around = &tests[at.saturating_sub(TESTS_PER_LINE)..tests.len().min(at + TESTS_PER_LINE + 1)];
+                let mut others: Vec<_> = around.iter().copied().filter(|(other, _)| *other != test).collect();
+                others.sort_by_key(|(other, _)| other.abs_diff(test));
+                nearest.extend(others.into_iter().take(TESTS_PER_LINE));
+            }
+            nearest.sort_by_key(|(other, change)| (change.rank(), other.abs_diff(test), *other));
+            let mut partners = BTreeSet::new();
+            let distinct = nearest.into_iter().filter(|(other, _)| partners.insert(*other));
+            candidates.extend(distinct.zip(0..).map(|((partner, change), nth)| Candidate {
+                test,
+                partner,
+                used,
+                change,
+                nth,
+            }));
+        }
+        candidates
+    }
+
+    /// Whether the `partner` changes something within the process that the `test` uses. Under nextest that does no harm, but it would
+    /// in a pair, which has only one process.
+    fn shares_process_state(&self, test: usize, partner: usize) -> bool {
+        let is_likely = |it: &&SharedUse| {
+            it.usage == Usage::Changes
+                && it.rank() < UNLIKELY_RANK
+                && matches!(it.kind, SharedKind::Variable | SharedKind::Directory | SharedKind::Static)
+        };
+        let is_used =
+            |change: &SharedUse| self.uses[test].iter().any(|it| (it.kind, &it.name) == (change.kind, &change.name));
+        self.uses[partner].iter().filter(is_likely).any(is_used)
+    }
+
+    /// How the two tests of a candidate run, unless the project never lets them meet.
+    fn partner(&self, &Candidate { test, partner, used, change, .. }: &Candidate<'_>) -> Option<Partner> {
+        let [own, other] = [test, partner].map(|it| self.members[it]);
+        if own.isolation.has_own_process && self.shares_process_state(test, partner) {
+            return None;
+        }
+        let mut overlaps = vec![(true, 0), (false, 0)];
+        // In a further overlap, the test uses the thing just after the change.
+        if change.milliseconds != used.milliseconds {
+            let lead = i64::from(change.milliseconds) + 1 - i64::from(used.milliseconds);
+            overlaps.push((lead < 0, lead.unsigned_abs().try_into().unwrap_or(u32::MAX)));
+        }
+        overlaps.retain(|_| own.isolation.may_overlap(other.isolation));
+        // A process of its own gives its ports back when it ends.
+        let runs_in_turn = !own.isolation.has_own_process || used.kind == SharedKind::Path;
+        let (name, work) = (other.name.to_owned(), other.footprint.work);
+        (runs_in_turn || !overlaps.is_empty()).then_some(Partner { name, runs_in_turn, overlaps, work, search_work: 0 })
+    }
+
+    /// The candidates of all tests, with the most promising first.
+    fn ranked(&self) -> Vec<Candidate<'a>> {
+        let mut candidates: Vec<_> = (0..self.members.len()).flat_map(|test| self.candidates(test)).collect();
+        let work = |it: &Candidate<'_>| self.members[it.test].footprint.work + self.members[it.partner].footprint.work;
+        candidates.sort_by_key(|it| (it.nth, work(it)));
+        let (mut groups, mut ranked) = (HashMap::<_, u32>::new(), Vec::new());
+        for it in candidates {
+            let lines = (it.change.site.caller, it.used.site.caller);
+            let count = groups.entry((self.members[it.test].binary, &it.used.name, lines)).or_default();
+            *count += 1;
+            if it.change.rank() < UNLIKELY_RANK || *count <= UNLIKELY_PAIRS_MAX {
+                ranked.push((2 * it.change.rank() + it.nth + count.ilog2(), it));
+            }
+        }
+        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.into_iter().map(|(_, it)| it).collect()
+    }
+}
+
+/// Chooses the partners of each of the `members`, whose own searches have taken this much `work`.
+pub fn choose(members: &[Member<'_>], work: u64) -> Vec<Chosen> {
+    let mut order: Vec<usize> = (0..members.len()).collect();
+    order.sort_by_key(|at| (members[*at].binary, members[*at].name));
+    let parsed = |at: &usize| members[*at].footprint.uses.iter().filter_map(|text| text.parse().ok()).collect();
+    let uses: Vec<Vec<SharedUse>> = order.iter().map(parsed).collect();
+    let suite = Suite::new(order.iter().map(|at| &members[*at]).collect(), &uses);
+    let (mut chosen, mut seen) = (vec![Chosen::default(); members.len()], BTreeSet::new());
+    let (budget, mut used) = (WORK_MIN + work / PARTS, 0);
+    for it in suite.ranked() {
+        let Some(partner) = suite.partner(&it).filter(|_| seen.insert((it.test, it.partner))) else { continue };
+        let ([own, other], of_test) = ([it.test, it.partner].map(|at| suite.members[at].footprint), order[it.test]);
+        let is_likely = it.change.rank() < UNLIKELY_RANK;
+        if own.reaches_outside || other.reaches_outside {
+            chosen[of_test].excluded += u64::from(is_likely);
+            continue;
+        }
+        let search_work = SCHEDULES_MIN * (own.work + other.work);
+        let cost = START_WORK + search_work * partner.overlaps.len() as u64;
+        // The first pair runs however slow its tests are.
+        if used + cost <= budget || used == 0 && is_likely {
+            used += cost;
+            chosen[of_test].partners.push(Partner { search_work, ..partner });
+        }
+    }
+    let factor = (budget / used.max(1)).clamp(1, SCHEDULES_MAX / SCHEDULES_MIN);
+    chosen.iter_mut().flat_map(|it| &mut it.partners).for_each(|partner| partner.search_work *= factor);
+    chosen
+}

@@ -1,0 +1,197 @@
+//! Records what a test shares with the other tests of its binary (`wire/pairs.rs`). `turns/shared.rs` reports the uses.
+//!
+//! The default schedule records the test's footprint. The narrated execution of a pair records instead which things the test has used
+//! after its partner had changed them, so that a report can name the cause.
+
+use crate::{
+    history::table::Table,
+    scenario::Text,
+    scheduler::Scheduler,
+    wire::{Fact, Facts, Limits, MILLISECOND, Settings, SharedKind, SharedUse, Site, Switch, Usage},
+};
+use std::{cmp::Reverse, collections::BTreeMap};
+
+/// A footprint has at most this many things of one kind, and this many uses of one thing.
+const THINGS_MAX: usize = 128;
+const USES_MAX: usize = 6;
+
+/// A report names at most this many things.
+const DISTURBANCES_MAX: usize = 3;
+
+/// Who has used a thing, where and when.
+#[derive(Clone, Copy)]
+pub(crate) struct User {
+    site: Site,
+    step: u32,
+    milliseconds: u32,
+    is_partner: bool,
+}
+
+impl User {
+    /// The running process, at this `site`.
+    pub(crate) fn at(scheduler: &mut Scheduler, site: Site) -> Self {
+        let milliseconds = u32::try_from(scheduler.clock.now() / MILLISECOND).unwrap_or(u32::MAX);
+        Self { site, step: scheduler.steps, milliseconds, is_partner: scheduler.me().is_partner }
+    }
+}
+
+type Use = (Usage, User);
+
+struct Thing {
+    kind: SharedKind,
+    name: String,
+    uses: Vec<Use>,
+    partners_change: Option<Use>,
+    /// A change by the partner, and the test's latest use after that change.
+    disturbance: Option<[Use; 2]>,
+}
+
+impl Thing {
+    fn record(&self, (usage, User { site, milliseconds, .. }): Use) -> SharedUse {
+        SharedUse { kind: self.kind, name: Text(self.name.clone()), usage, site, milliseconds }
+    }
+}
+
+/// An atomic within a static.
+struct Word {
+    thing: usize,
+    /// The first byte of the word and its reader, if the last operation was a read.
+    read: Option<(u8, User)>,
+}
+
+#[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
+pub(crate) struct Footprint {
+    pub(crate) is_recorded: bool,
+    is_of_pair: bool,
+    /// The test has changed a variable, so each use of a variable is a step from now on. A pair has those steps from the start.
+    pub(crate) has_changed_variable: bool,
+    /// The same for the current directory.
+    pub(crate) has_changed_directory: bool,
+    /// The test has asked which descriptors are open, so each `close` is a step from now on.
+    pub(crate) has_looked_at_descriptors: bool,
+    things: Vec<Thing>,
+    by_name: BTreeMap<SharedKind, BTreeMap<String, usize>>,
+    /// By address. An address has `None` if it belongs to no static of the program.
+    words: Table<usize, Option<Word>>,
+    /// The process that has made the latest atomic operation, and the static, if that operation has read one.
+    after_static: Option<(usize, usize)>,
+    /// The disturbances at the test's latest panic. Its unwinding may use further things.
+    at_panic: Option<Vec<SharedUse>>,
+}
+
+impl Footprint {
+    pub(crate) fn new(settings: &Settings, limits: Limits) -> Self {
+        let is_of_pair = settings.pair.is_some();
+        let is_recorded =
+            if is_of_pair { limits.is_narrated } else { limits.is_profiled && !settings.has(Switch::NoOtherTests) };
+        Self {
+            is_recorded,
+            is_of_pair,
+            has_changed_variable: is_of_pair,
+            has_changed_directory: is_of_pair,
+            ..Self::default()
+        }
+    }
+
+    fn thing(&mut self, kind: SharedKind, name: &str) -> Option<usize> {
+        let known = self.by_name.entry(kind).or_default();
+        if !known.contains_key(name) && (known.len() < THINGS_MAX || self.is_of_pair) {
+            known.insert(name.to_owned(), self.things.len());
+            let name = name.to_owned();
+            self.things.push(Thing { kind, name, uses: Vec::new(), partners_change: None, disturbance: None });
+        }
+        known.get(name).copied()
+    }
+
+    fn add_use(&mut self, thing: usize, new @ (usage, user): Use) {
+        let Thing { kind, uses, partners_change, disturbance, .. } = &mut self.things[thing];
+        if user.is_partner {
+            *partners_change = (usage != Usage::Reads).then_some(new).or(*partners_change);
+        } else if self.is_of_pair {
+            let is_affected = *kind != SharedKind::Descriptors || usage == Usage::Reads;
+            *disturbance = partners_change.filter(|_| is_affected).map(|change| [change, new]).or(*disturbance);
+        } else if uses.iter().all(|(its_usage, it)| (*its_usage, it.site.caller) != (usage, user.site.caller))
+            && uses.iter().filter(|(its_usage, _)| *its_usage == usage).count() < USES_MAX
+        {
+            uses.push(new);
+        }
+    }
+
+    /// The `user` uses the thing of this `kind` and `name`.
+    pub(crate) fn add(&mut self, kind: SharedKind, name: &str, usage: Usage, user: User) {
+        if self.is_recorded
+            && let Some(thing) = self.thing(kind, name)
+        {
+            self.add_use(thing, (usage, user));
+        }
+    }
+
+    /// The `process` makes an atomic operation on the word at `address` in the executable, whose first byte has this `value`.
+    /// `name` gives the kind and the name of the static there, if the program has one.
+    pub(crate) fn add_static(
+        &mut self,
+        (address, value): (usize, u8),
+        name: impl FnOnce() -> Option<(SharedKind, &'static str)>,
+        (usage, user): Use,
+        process: usize,
+    ) {
+        if !self.words.contains_key(&address) {
+            let word = name().and_then(|(kind, name)| self.thing(kind, name)).map(|thing| Word { thing, read: None });
+            self.words.insert(address, word);
+        }
+        self.notice_change(address, value);
+        self.after_static = None;
+        if let Some(Some(Word { thing, read })) = self.words.get_mut(&address) {
+            *read = (usage == Usage::Reads).then_some((value, user));
+            let thing = *thing;
+            self.after_static = (usage == Usage::Reads).then_some((process, thing));
+            self.add_use(thing, (usage, user));
+        }
+    }
+
+    /// The `process` makes an atomic operation outside the statics. If it has just read a static, the memory is taken to belong to that
+    /// static, as the mutex in a `LazyLock<Arc<Mutex<_>>>` does.
+    pub(crate) fn add_other_memory(&mut self, new: Use, process: usize) {
+        if let Some((_, thing)) = self.after_static.take().filter(|(reader, _)| *reader == process) {
+            self.add_use(thing, new);
+        }
+    }
+
+    /// The addresses of the words whose last operation was a read.
+    pub(crate) fn read_words(&self) -> Vec<usize> {
+        let was_read = |(address, word): (&usize, &Option<Word>)| word.as_ref()?.read.map(|_| *address);
+        self.words.iter().filter_map(was_read).collect()
+    }
+
+    /// std sets a `Once` in code without hooks. So if the word at `address` has another `value` than its last reader has found, that
+    /// reader has initialised the static.
+    pub(crate) fn notice_change(&mut self, address: usize, value: u8) {
+        if let Some(Some(Word { thing, read })) = self.words.get_mut(&address)
+            && let Some((_, reader)) = read.take_if(|(before, _)| *before != value)
+        {
+            let thing = *thing;
+            self.add_use(thing, (Usage::Initialises, reader));
+        }
+    }
+
+    fn disturbances(&self) -> Vec<SharedUse> {
+        let mut all: Vec<_> = self.things.iter().filter_map(|it| Some((it, it.disturbance?))).collect();
+        all.sort_by_key(|(thing, [change, (_, user)])| (thing.record(*change).rank(), Reverse(user.step)));
+        all.into_iter().take(DISTURBANCES_MAX).flat_map(|(thing, uses)| uses.map(|it| thing.record(it))).collect()
+    }
+
+    /// The test panics.
+    pub(crate) fn keep_disturbances(&mut self) {
+        self.at_panic = Some(self.disturbances());
+    }
+
+    pub(crate) fn report(&self, facts: &mut Facts) {
+        if self.is_recorded && self.is_of_pair {
+            facts.set(Fact::Disturbances, &self.at_panic.clone().unwrap_or_else(|| self.disturbances()));
+        } else if self.is_recorded {
+            let uses = self.things.iter().flat_map(|thing| thing.uses.iter().map(|it| thing.record(*it)));
+            facts.set(Fact::Footprint, &uses.collect());
+        }
+    }
+}
