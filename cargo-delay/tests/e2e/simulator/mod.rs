@@ -17,6 +17,7 @@ mod memory;
 mod node_processes;
 mod optimiser;
 mod options;
+mod pairs;
 mod postgres;
 mod process_reuse;
 #[cfg(target_arch = "x86_64")]

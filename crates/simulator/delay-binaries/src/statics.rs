@@ -5,7 +5,7 @@ use crate::{
     own_code::OwnCode,
     symbols::demangle,
 };
-use delay_sim::wire::{Code, ENVIRONMENT_LOCK};
+use delay_sim::wire::{Code, ENVIRONMENT_LOCK, FOREIGN_MARK};
 use object::{Object as _, ObjectSection as _, ObjectSymbol as _, SymbolKind};
 use std::{collections::BTreeMap, io};
 
@@ -15,9 +15,12 @@ fn name(path: String, own: &OwnCode) -> Option<String> {
     if path.starts_with("std::") && path.ends_with("::ENV_LOCK") {
         return Some(ENVIRONMENT_LOCK.to_owned());
     }
-    let is_foreign = |krate: &str| krate.starts_with("delay_") && !own.has_crate(krate) || krate == "std_detect";
-    let is_of_runtime = matches!(classify(&path, own), Code::Parking | Code::Primitive | Code::Runtime);
-    (crate_of(&path).is_some_and(|krate| !is_foreign(krate)) && !is_of_runtime).then_some(path)
+    let is_ignored = |krate: &str| krate.starts_with("delay_") || krate == "std_detect";
+    match classify(&path, own) {
+        Code::Own => Some(path),
+        Code::Parking | Code::Primitive | Code::Runtime => None,
+        _ => crate_of(&path).filter(|krate| !is_ignored(krate)).map(|_| format!("{FOREIGN_MARK}{path}")),
+    }
 }
 
 /// The text of the file with [`STATICS_EXTENSION`](delay_sim::wire::STATICS_EXTENSION).

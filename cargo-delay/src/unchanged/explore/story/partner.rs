@@ -16,8 +16,8 @@ fn thing(SharedUse { kind, name, .. }: &SharedUse) -> String {
         (SharedKind::Path, path) => format!("the path `{path}`"),
         (SharedKind::Directory, _) => "the current directory".to_owned(),
         (SharedKind::Descriptors, _) => "the numbers of file descriptors".to_owned(),
-        (SharedKind::Logger, path) if path.contains("CALLSITE") => "`tracing`'s cache of call sites".to_owned(),
-        (SharedKind::Static | SharedKind::Logger, path) => format!("the static `{}`", source_name(path)),
+        (SharedKind::CallSite, _) => "`tracing`'s cache of call sites".to_owned(),
+        (SharedKind::Static | SharedKind::ForeignStatic, path) => format!("the static `{}`", source_name(path)),
     }
 }
 
@@ -25,7 +25,7 @@ fn remedy(kind: SharedKind, start: Start) -> &'static str {
     match kind {
         SharedKind::Port => "bind port 0, or let both tests hold the same lock while they use the port",
         SharedKind::Path => "give each test a temporary directory of its own, or let both tests hold the same lock",
-        SharedKind::Logger => {
+        SharedKind::CallSite => {
             "let both tests hold the same lock, or move the one with the subscriber to a test binary of its own"
         }
         SharedKind::Descriptors => "let both tests hold the same lock, or move this one to a test binary of its own",

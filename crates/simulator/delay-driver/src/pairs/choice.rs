@@ -5,30 +5,32 @@
 //! tests in that order, so those are also the ones that overlap. The pairs are then taken by rank until their work is used up, and
 //! a pair loses rank for each earlier one with the same thing and the same two lines.
 
-use super::Partner;
+use super::search::Partner;
 use crate::search::allowance::WORK_PER_SECOND;
 use delay_formats::protocol::Footprint;
 use delay_sim::wire::{SharedKind, SharedUse, Usage};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// The pairs of a run get this much work, and one part in so many of what the tests have taken on their own.
-const WORK_MIN: u64 = WORK_PER_SECOND;
+const WORK_MIN: u64 = 4 * WORK_PER_SECOND;
 const PARTS: u64 = 8;
 
 /// For one thing, a test considers this many of the lines that change it, and this many tests for each line.
 const LINES_MAX: usize = 6;
 const TESTS_PER_LINE: usize = 3;
 
-/// From this rank on, a thing is mostly a counter or a cache. The same two lines then get only so many pairs.
+/// From this rank on, a thing is mostly a counter or a cache. The same two lines then get only so many pairs, and such pairs end
+/// when one part in so many of the work is used.
 const UNLIKELY_RANK: u32 = 2;
 const UNLIKELY_PAIRS_MAX: u32 = 2;
+const UNLIKELY_PARTS: u64 = 4;
 
 /// The start of a pair's process, in steps.
 const START_WORK: u64 = 40_000;
 
-/// The search of an overlap gets at least and at most the work of this many schedules, depending on how many pairs there are.
-const SCHEDULES_MIN: u64 = 12;
-const SCHEDULES_MAX: u64 = 150;
+/// The search of a pair gets at least and at most the work of this many schedules, depending on how many pairs there are.
+const SCHEDULES_MIN: u64 = 20;
+const SCHEDULES_MAX: u64 = 200;
 
 /// How the project runs a test among the others.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -88,7 +90,7 @@ fn is_exposed(member: &Member<'_>, used: &SharedUse) -> bool {
     match used.kind {
         kind if member.isolation.has_own_process => is_outside_process(kind),
         SharedKind::Descriptors => used.usage == Usage::Reads,
-        SharedKind::Logger => member.footprint.scopes_subscriber,
+        SharedKind::CallSite => member.footprint.scopes_subscriber,
         _ => true,
     }
 }
@@ -213,6 +215,8 @@ pub fn choose(members: &[Member<'_>], work: u64) -> Vec<Chosen> {
     let suite = Suite::new(order.iter().map(|at| &members[*at]).collect(), &uses);
     let (mut chosen, mut seen) = (vec![Chosen::default(); members.len()], BTreeSet::new());
     let (budget, mut used) = (WORK_MIN + work / PARTS, 0);
+    // The work that is left deepens the searches, unless all pairs are unlikely ones.
+    let mut likely_budget = 0;
     for it in suite.ranked() {
         let Some(partner) = suite.partner(&it).filter(|_| seen.insert((it.test, it.partner))) else { continue };
         let ([own, other], of_test) = ([it.test, it.partner].map(|at| suite.members[at].footprint), order[it.test]);
@@ -222,14 +226,63 @@ pub fn choose(members: &[Member<'_>], work: u64) -> Vec<Chosen> {
             continue;
         }
         let search_work = SCHEDULES_MIN * (own.work + other.work);
-        let cost = START_WORK + search_work * partner.overlaps.len() as u64;
-        // The first pair runs however slow its tests are.
-        if used + cost <= budget || used == 0 && is_likely {
-            used += cost;
+        let cost = START_WORK + if partner.overlaps.is_empty() { own.work + other.work } else { search_work };
+        // The first likely pair runs however slow its tests are.
+        if used + cost <= budget / if is_likely { 1 } else { UNLIKELY_PARTS } || used == 0 && is_likely {
+            (used, likely_budget) = (used + cost, if is_likely { budget } else { likely_budget });
             chosen[of_test].partners.push(Partner { search_work, ..partner });
         }
     }
-    let factor = (budget / used.max(1)).clamp(1, SCHEDULES_MAX / SCHEDULES_MIN);
+    let factor = (likely_budget / used.max(1)).clamp(1, SCHEDULES_MAX / SCHEDULES_MIN);
     chosen.iter_mut().flat_map(|it| &mut it.partners).for_each(|partner| partner.search_work *= factor);
     chosen
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use delay_sim::{scenario::Text, wire::Site};
+
+    fn footprint(kind: SharedKind, name: &str, usage: Usage, line: u32) -> Footprint {
+        let site = Site { callee: 0, caller: line, own: line };
+        let used = SharedUse { kind, name: Text(name.to_owned()), usage, site, milliseconds: 0 };
+        Footprint { uses: vec![used.to_string()], work: 5_000, ..Footprint::default() }
+    }
+
+    /// The tests are named by their indices, with leading zeros.
+    fn chosen(footprints: &[Footprint]) -> Vec<Chosen> {
+        let (names, isolation) =
+            (Vec::from_iter((0..footprints.len()).map(|at| format!("{at:04}"))), &Isolation::default());
+        let member = |(name, footprint)| Member { binary: "b", name, footprint, isolation, wants_partners: true };
+        choose(&Vec::from_iter(names.iter().map(String::as_str).zip(footprints).map(member)), 0)
+    }
+
+    fn names(chosen: &Chosen) -> Vec<&str> {
+        chosen.partners.iter().map(|it| it.name.as_str()).collect()
+    }
+
+    #[test]
+    fn only_a_change_of_the_same_thing_makes_a_partner() {
+        let tests = [("A", Usage::Reads), ("A", Usage::Reads), ("A", Usage::Changes), ("B", Usage::Changes)];
+        let chosen = chosen(&tests.map(|(name, usage)| footprint(SharedKind::Variable, name, usage, 1)));
+        assert_eq!(chosen.iter().map(names).collect::<Vec<_>>(), [vec!["0002"], vec!["0002"], vec![], vec![]]);
+    }
+
+    #[test]
+    fn a_test_that_reaches_outside_is_counted_and_never_paired() {
+        let inside = footprint(SharedKind::Port, "80", Usage::Changes, 1);
+        let outside = Footprint { reaches_outside: true, ..inside.clone() };
+        assert_eq!(chosen(&[inside, outside]), [0, 1].map(|_| Chosen { partners: Vec::new(), excluded: 1 }));
+    }
+
+    #[test]
+    fn thousands_of_tests_with_one_counter_cost_little_and_hide_no_rare_pair() {
+        let mut footprints = vec![footprint(SharedKind::Static, "IDS", Usage::Changes, 1); 5_000];
+        footprints[17] = footprint(SharedKind::Static, "CACHE", Usage::Changes, 2);
+        footprints[4_711] = footprint(SharedKind::Static, "CACHE", Usage::Reads, 3);
+        let chosen = chosen(&footprints);
+        let partners = chosen.iter().flat_map(|it| &it.partners);
+        assert!(partners.map(|it| START_WORK + it.search_work).sum::<u64>() <= WORK_MIN);
+        assert_eq!(names(&chosen[4_711]), ["0017"]);
+    }
 }

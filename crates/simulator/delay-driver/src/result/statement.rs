@@ -107,7 +107,7 @@ pub fn add_partners(Finished { coverage, summary, .. }: &mut Finished, partners:
             coverage.extend(["\n  ", text]);
         }
         match remark {
-            Remark::Claim(claim) => summary.clauses.push(claim),
+            Remark::Claim(claim) => summary.clauses.iter_mut().take(1).for_each(|first| first.extend([", ", &claim])),
             Remark::Note(note) => summary.limits.push(LimitKind::Remark.of(note)),
             _ => {}
         }

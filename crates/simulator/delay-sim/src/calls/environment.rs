@@ -16,7 +16,8 @@ fn note_found(sim: &mut Sim, name: &str) {
     sim.scheduler.facts.push_new(Fact::FindsVariables, &name.to_owned());
     let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic());
     let is_of_test = sim.programs.child().is_none() && frames::site().caller != 0;
-    if is_plain && is_of_test && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
+    let is_inherited = !sim.devices.footprint.changed_variables.contains(name);
+    if is_plain && is_of_test && is_inherited && !OUR_VARIABLES.iter().any(|ours| name.starts_with(ours)) {
         sim.scheduler.facts.push_new(Fact::ReadsVariables, &name.to_owned());
     }
 }

@@ -9,7 +9,10 @@ use crate::{
     scheduler::Scheduler,
     wire::{Fact, Facts, Limits, MILLISECOND, Settings, SharedKind, SharedUse, Site, Switch, Usage},
 };
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// A footprint has at most this many things of one kind, and this many uses of one thing.
 const THINGS_MAX: usize = 128;
@@ -64,9 +67,9 @@ struct Word {
 pub(crate) struct Footprint {
     pub(crate) is_recorded: bool,
     is_of_pair: bool,
-    /// The test has changed a variable, so each use of a variable is a step from now on. A pair has those steps from the start.
-    pub(crate) has_changed_variable: bool,
-    /// The same for the current directory.
+    /// Once the test has changed a variable, each use of any variable is a step. A pair has those steps from the start.
+    pub(crate) changed_variables: BTreeSet<String>,
+    /// The same holds for the current directory.
     pub(crate) has_changed_directory: bool,
     /// The test has asked which descriptors are open, so each `close` is a step from now on.
     pub(crate) has_looked_at_descriptors: bool,
@@ -85,13 +88,7 @@ impl Footprint {
         let is_of_pair = settings.pair.is_some();
         let is_recorded =
             if is_of_pair { limits.is_narrated } else { limits.is_profiled && !settings.has(Switch::NoOtherTests) };
-        Self {
-            is_recorded,
-            is_of_pair,
-            has_changed_variable: is_of_pair,
-            has_changed_directory: is_of_pair,
-            ..Self::default()
-        }
+        Self { is_recorded, is_of_pair, ..Self::default() }
     }
 
     fn thing(&mut self, kind: SharedKind, name: &str) -> Option<usize> {
@@ -107,7 +104,13 @@ impl Footprint {
     fn add_use(&mut self, thing: usize, new @ (usage, user): Use) {
         let Thing { kind, uses, partners_change, disturbance, .. } = &mut self.things[thing];
         if user.is_partner {
-            *partners_change = (usage != Usage::Reads).then_some(new).or(*partners_change);
+            // Locking a mutex counts as a change even if the partner only reads. So of a static's changes in a row, the first is kept.
+            let is_seen = |(_, it): Use| disturbance.is_some_and(|[_, (_, test)]| test.step > it.step);
+            let is_static = matches!(kind, SharedKind::Static | SharedKind::ForeignStatic);
+            let is_kept = |change: Use| is_static && change.0 == Usage::Changes && !is_seen(change);
+            if usage != Usage::Reads && !partners_change.is_some_and(is_kept) {
+                *partners_change = Some(new);
+            }
         } else if self.is_of_pair {
             let is_affected = *kind != SharedKind::Descriptors || usage == Usage::Reads;
             *disturbance = partners_change.filter(|_| is_affected).map(|change| [change, new]).or(*disturbance);

@@ -9,14 +9,14 @@
 //! so hide every race. So for the time of the step, the lock's word is set to "free", as if the thread had not taken the lock yet. This
 //! happens only if the word shows one holder and no waiter, and std has made the call, so that the holder is the running thread.
 
-use super::Sim;
+use super::{LOG_FILTER, Sim};
 use crate::{
     devices::footprint::User,
     history::{labels::name_at, races::Use},
     machine::frames::{self, Call},
     real::files::absolute,
     scheduler::{pair, programs::TEST},
-    wire::{ENVIRONMENT_LOCK, FILES, Fact, Kind, SharedKind, Site, Usage, mix_bytes},
+    wire::{ENVIRONMENT_LOCK, FILES, FOREIGN_MARK, Fact, Kind, SharedKind, Site, Usage, mix_bytes},
 };
 use std::{
     env,
@@ -31,6 +31,9 @@ use std::{
 
 /// The states of std's `RwLock` with one reader and with a writer.
 const HELD: [u32; 2] = [1, (1 << 30) - 1];
+
+/// std reads each of these once for the whole process, at a panic or at the start of a thread.
+const STD_VARIABLES: [&str; 3] = ["RUST_BACKTRACE", "RUST_LIB_BACKTRACE", "RUST_MIN_STACK"];
 
 /// The statics of the test binary.
 struct Statics {
@@ -86,10 +89,20 @@ pub(crate) fn note_atomic(sim: &mut Sim, call: Call, (address, value): (usize, u
         return;
     }
     let new = (if usage == Use::Read { Usage::Reads } else { Usage::Changes }, User::at(sim.scheduler, call.site));
-    if image.contains(&address) {
-        let kind = if call.is_logging { SharedKind::Logger } else { SharedKind::Static };
-        let name = || name_at(list, (address - image.start) as u32).filter(|name| !name.is_empty());
-        sim.devices.footprint.add_static((address, value), || Some((kind, name()?)), new, sim.scheduler.current);
+    if address == LOG_FILTER.load(Relaxed) {
+        // A test without a subscriber gets no further than this filter when it runs alone.
+        sim.devices.footprint.add(SharedKind::CallSite, &call.site.caller.to_string(), Usage::Changes, new.1);
+    } else if call.is_logging {
+        // The other statics of a logger only count and cache.
+    } else if image.contains(&address) {
+        let thing = || {
+            let name = name_at(list, (address - image.start) as u32).filter(|name| !name.is_empty())?;
+            Some(
+                name.strip_prefix(FOREIGN_MARK)
+                    .map_or((SharedKind::Static, name), |it| (SharedKind::ForeignStatic, it)),
+            )
+        };
+        sim.devices.footprint.add_static((address, value), thing, new, sim.scheduler.current);
     } else {
         sim.devices.footprint.add_other_memory(new, sim.scheduler.current);
     }
@@ -123,13 +136,14 @@ fn step_outside_lock(sim: &mut Sim, kind: Kind, site: Site, word: usize) {
 /// The running process is about to read or change the environment variable with this `name`.
 pub(crate) fn before_variable_use(sim: &mut Sim, name: &str, usage: Usage) {
     let site = site(sim);
-    if site.caller == 0 {
+    if site.caller == 0 || STD_VARIABLES.contains(&name) {
         return;
     }
     let (kind, word_use) = if usage == Usage::Reads { (Kind::Read, Use::Read) } else { (Kind::Write, Use::Write) };
     let (word, is_in_test) = (word(SharedKind::Variable, name), sim.programs.running == TEST);
-    sim.devices.footprint.has_changed_variable |= is_in_test && usage == Usage::Changes;
-    if is_in_test && sim.devices.footprint.has_changed_variable {
+    let changed = &mut sim.devices.footprint.changed_variables;
+    changed.extend((is_in_test && usage == Usage::Changes).then(|| name.to_owned()));
+    if is_in_test && (!changed.is_empty() || pair::of(sim.scheduler).is_some()) {
         step_outside_lock(sim, kind, site, word);
         let log = &mut sim.scheduler.history.log;
         if sim.scheduler.limits.is_narrated && log.entries.last().is_some_and(|it| it.address == word) {
@@ -149,7 +163,7 @@ pub(crate) fn before_directory_use(sim: &mut Sim, usage: Usage) {
     }
     let (site, word) = (site(sim), word(SharedKind::Directory, ""));
     sim.devices.footprint.has_changed_directory |= usage == Usage::Changes;
-    if site.caller != 0 && sim.devices.footprint.has_changed_directory {
+    if site.caller != 0 && (sim.devices.footprint.has_changed_directory || pair::of(sim.scheduler).is_some()) {
         sim.point(if usage == Usage::Reads { Kind::Read } else { Kind::Write }, Some(site), word);
     }
     sim.touch(word, if usage == Usage::Reads { Use::Read } else { Use::Write });

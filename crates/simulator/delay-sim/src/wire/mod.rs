@@ -36,7 +36,9 @@ pub use hash::{mix, mix_bytes};
 pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HOST};
 pub use library::LibraryHook;
 pub use memory::Culprit;
-pub use pairs::{ENVIRONMENT_LOCK, PARTNER, Pair, STATICS_EXTENSION, SharedKind, SharedUse, Start, Usage};
+pub use pairs::{
+    ENVIRONMENT_LOCK, FOREIGN_MARK, PARTNER, Pair, STATICS_EXTENSION, SharedKind, SharedUse, Start, Usage,
+};
 pub use reply::{
     Candidate, Effect, Event, FILES, FileAction, FileCall, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS,
     ServerExchange, Taken, Totals, WITHIN_CALL,

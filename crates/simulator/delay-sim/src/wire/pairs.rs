@@ -16,6 +16,9 @@ pub const PARTNER: &str = "other test/main";
 /// without a name ends the static before it.
 pub const STATICS_EXTENSION: &str = "statics";
 
+/// In that file, this precedes the name of a static that belongs to a dependency.
+pub const FOREIGN_MARK: &str = "*";
+
 /// In that file, the name of the lock under which std reads and changes the environment.
 pub const ENVIRONMENT_LOCK: &str = "(environment)";
 
@@ -29,9 +32,12 @@ named! {
         Directory = "directory",
         /// The numbers of descriptors. A test changes those when it opens a file or a socket.
         Descriptors = "descriptors",
+        /// A static of the workspace.
         Static = "static",
-        /// A static that only a logger uses, such as an entry in `tracing`'s cache of call sites.
-        Logger = "logger",
+        /// A static of a dependency.
+        ForeignStatic = "foreign-static",
+        /// The entry of one log line in `tracing`'s cache of call sites. Each test that comes to the line may change that entry.
+        CallSite = "call-site",
     }
 }
 
@@ -63,8 +69,8 @@ impl SharedUse {
     pub fn rank(&self) -> u32 {
         match self.kind {
             _ if self.usage == Usage::Initialises => 3,
-            SharedKind::Static if !self.site.is_direct() => 2,
-            SharedKind::Static | SharedKind::Logger => 1,
+            SharedKind::ForeignStatic => 2,
+            SharedKind::Static | SharedKind::CallSite => 1,
             _ => 0,
         }
     }

@@ -1,0 +1,95 @@
+//! Searches the schedules of one pair of tests.
+//!
+//! A pair has room for about twenty schedules, and the simulator offers only the places at which the two tests race with each other. So
+//! this search draws no samples. It runs each way to start the pair, and then adds delays in the order of their cost, cheapest first.
+
+use crate::{
+    driver::Driver,
+    execution::{Execution, Outcome},
+    need::Halt,
+    pins::Run,
+};
+use delay_sim::wire::{Candidate, Deviation, Pair, Schedule, Settings, Start, WITHIN_CALL, delay};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, HashSet};
+
+/// Two delays let each test stop once for the other.
+const DELAYS_MAX: u32 = 2;
+
+/// Another test, and how to run beside it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Partner {
+    pub name: String,
+    /// The test also runs after this partner has ended.
+    pub runs_in_turn: bool,
+    /// For each overlap: whether the test starts first, and the milliseconds until the other one starts.
+    pub overlaps: Vec<(bool, u32)>,
+    /// The work of the partner's default schedule.
+    pub work: u64,
+    /// The work that the search may take, once each way to start the pair has run.
+    pub search_work: u64,
+}
+
+impl Partner {
+    fn pairs(&self) -> impl Iterator<Item = Pair> {
+        let start = |&(is_first, gap): &(bool, u32)| (if is_first { Start::First } else { Start::Second }, gap);
+        let starts = self.runs_in_turn.then_some((Start::InTurn, 0)).into_iter().chain(self.overlaps.iter().map(start));
+        starts.map(|(start, gap)| Pair { start, gap, partner: self.name.clone() })
+    }
+}
+
+pub(super) struct Searched {
+    pub(super) failure: Option<Run>,
+    /// Each schedule has passed or failed.
+    pub(super) has_verdict: bool,
+}
+
+/// The delays that can follow those of an `execution`, each with its cost.
+fn further_delays(execution: &Execution) -> impl Iterator<Item = (u32, Deviation)> {
+    let candidates = execution.candidates.iter().filter(|it| !it.is_choice && it.after == execution.taken.len());
+    let highest = candidates.clone().map(|it| it.weight).max();
+    candidates.flat_map(move |Candidate { weight, deviation, .. }| {
+        let cost = match *weight {
+            WITHIN_CALL => 4,
+            weight if Some(weight) == highest => 2,
+            _ => 3,
+        };
+        let long = if deviation.alternative == delay::AFTER { delay::AFTER } else { delay::LONG };
+        // The shorter delay ends in the middle of the other test, which would otherwise take two delays.
+        [(cost, long), (cost + 1, delay::UNTIL_PASSED)]
+            .map(|(cost, alternative)| (cost, Deviation { alternative, ..deviation.clone() }))
+    })
+}
+
+/// Runs the test beside its `partner` under these `settings`, until a schedule fails or the work is done.
+pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner) -> Result<Searched, Halt> {
+    let (seed, end) = (driver.budget.seed, driver.work.saturating_add(partner.search_work));
+    let delays_max = driver.budget.max_delays.map_or(DELAYS_MAX, |most| most.min(DELAYS_MAX)) as usize;
+    let start = |pair| Schedule::new(Settings { pair: Some(pair), ..settings.clone() }, seed, Vec::new());
+    // By cost, and then by the order in which they were added.
+    let mut open: BTreeMap<_, _> = partner.pairs().enumerate().map(|(nth, pair)| ((0, nth), start(pair))).collect();
+    let (mut seen, mut has_verdict) = (open.values().cloned().collect::<HashSet<_>>(), true);
+    while let Some(((cost, _), schedule)) = open.pop_first().filter(|((cost, _), _)| *cost == 0 || driver.work < end) {
+        let time = driver.baseline_time_left();
+        if time.is_zero() || driver.runner.is_interrupted() {
+            return Ok(Searched { failure: None, has_verdict: has_verdict && cost > 0 });
+        }
+        let execution = driver.run(&schedule, driver.budget.limits(time))?;
+        match execution.outcome {
+            Outcome::Failed(_) => return Ok(Searched { failure: Some((schedule, execution)), has_verdict }),
+            // Further schedules would probably meet the same obstacle.
+            Outcome::Unknown(_) => has_verdict = false,
+            _ if schedule.settings.pair.as_ref().is_some_and(|pair| pair.start == Start::InTurn) => {}
+            _ => {
+                for (more, deviation) in further_delays(&execution).filter(|_| schedule.deviations.len() < delays_max) {
+                    let mut longer = schedule.clone();
+                    longer.deviations.push(deviation);
+                    if seen.insert(longer.clone()) {
+                        open.insert((cost + more, seen.len()), longer);
+                    }
+                }
+            }
+        }
+    }
+    Ok(Searched { failure: None, has_verdict })
+}
