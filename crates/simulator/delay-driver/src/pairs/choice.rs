@@ -12,7 +12,7 @@ use delay_sim::wire::{SharedKind, SharedUse, Usage};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// The pairs of a run get this much work, and one part in so many of what the tests have taken on their own.
-const WORK_MIN: u64 = 4 * WORK_PER_SECOND;
+const WORK_MIN: u64 = 3 * WORK_PER_SECOND;
 const PARTS: u64 = 8;
 
 /// For one thing, a test considers this many of the lines that change it, and this many tests for each line.
@@ -215,8 +215,6 @@ pub fn choose(members: &[Member<'_>], work: u64) -> Vec<Chosen> {
     let suite = Suite::new(order.iter().map(|at| &members[*at]).collect(), &uses);
     let (mut chosen, mut seen) = (vec![Chosen::default(); members.len()], BTreeSet::new());
     let (budget, mut used) = (WORK_MIN + work / PARTS, 0);
-    // The work that is left deepens the searches, unless all pairs are unlikely ones.
-    let mut likely_budget = 0;
     for it in suite.ranked() {
         let Some(partner) = suite.partner(&it).filter(|_| seen.insert((it.test, it.partner))) else { continue };
         let ([own, other], of_test) = ([it.test, it.partner].map(|at| suite.members[at].footprint), order[it.test]);
@@ -229,11 +227,12 @@ pub fn choose(members: &[Member<'_>], work: u64) -> Vec<Chosen> {
         let cost = START_WORK + if partner.overlaps.is_empty() { own.work + other.work } else { search_work };
         // The first likely pair runs however slow its tests are.
         if used + cost <= budget / if is_likely { 1 } else { UNLIKELY_PARTS } || used == 0 && is_likely {
-            (used, likely_budget) = (used + cost, if is_likely { budget } else { likely_budget });
+            used += cost;
             chosen[of_test].partners.push(Partner { search_work, ..partner });
         }
     }
-    let factor = (likely_budget / used.max(1)).clamp(1, SCHEDULES_MAX / SCHEDULES_MIN);
+    // The work that is left deepens the searches. Most of those end early, because their tests meet at few places.
+    let factor = (budget / used.max(1)).clamp(1, SCHEDULES_MAX / SCHEDULES_MIN);
     chosen.iter_mut().flat_map(|it| &mut it.partners).for_each(|partner| partner.search_work *= factor);
     chosen
 }

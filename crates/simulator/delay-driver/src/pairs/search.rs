@@ -9,12 +9,15 @@ use crate::{
     need::Halt,
     pins::Run,
 };
-use delay_sim::wire::{Candidate, Deviation, Pair, Schedule, Settings, Start, WITHIN_CALL, delay};
+use delay_sim::wire::{Candidate, Deviation, Fact, Limits, Pair, Schedule, Settings, Start, WITHIN_CALL, delay};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashSet};
 
 /// Two delays let each test stop once for the other.
 const DELAYS_MAX: u32 = 2;
+
+/// The cost of a delay in the middle of a call. A delay before a line of the user's code costs 2, and one before another call 3.
+const STEP_COST: u32 = 4;
 
 /// Another test, and how to run beside it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,9 +51,9 @@ pub(super) struct Searched {
 fn further_delays(execution: &Execution) -> impl Iterator<Item = (u32, Deviation)> {
     let candidates = execution.candidates.iter().filter(|it| !it.is_choice && it.after == execution.taken.len());
     let highest = candidates.clone().map(|it| it.weight).max();
-    candidates.flat_map(move |Candidate { weight, deviation, .. }| {
+    let at_places = candidates.flat_map(move |Candidate { weight, deviation, .. }| {
         let cost = match *weight {
-            WITHIN_CALL => 4,
+            WITHIN_CALL => STEP_COST,
             weight if Some(weight) == highest => 2,
             _ => 3,
         };
@@ -58,7 +61,10 @@ fn further_delays(execution: &Execution) -> impl Iterator<Item = (u32, Deviation
         // The shorter delay ends in the middle of the other test, which would otherwise take two delays.
         [(cost, long), (cost + 1, delay::UNTIL_PASSED)]
             .map(|(cost, alternative)| (cost, Deviation { alternative, ..deviation.clone() }))
-    })
+    });
+    // A place stands for several steps, of which the simulator has drawn one. The branches are all of those steps.
+    let branches = execution.values(Fact::Branches).filter(|it| it.after == execution.taken.len());
+    at_places.chain(branches.map(|it| (STEP_COST, it.deviation)))
 }
 
 /// Runs the test beside its `partner` under these `settings`, until a schedule fails or the work is done.
@@ -74,7 +80,8 @@ pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner
         if time.is_zero() || driver.runner.is_interrupted() {
             return Ok(Searched { failure: None, has_verdict: has_verdict && cost > 0 });
         }
-        let execution = driver.run(&schedule, driver.budget.limits(time))?;
+        let execution = driver
+            .run(&schedule, Limits { is_proving: schedule.deviations.is_empty(), ..driver.budget.limits(time) })?;
         match execution.outcome {
             Outcome::Failed(_) => return Ok(Searched { failure: Some((schedule, execution)), has_verdict }),
             // Further schedules would probably meet the same obstacle.
@@ -84,8 +91,9 @@ pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner
                 for (more, deviation) in further_delays(&execution).filter(|_| schedule.deviations.len() < delays_max) {
                     let mut longer = schedule.clone();
                     longer.deviations.push(deviation);
+                    // Doubling the earlier cost puts all single delays before the second ones.
                     if seen.insert(longer.clone()) {
-                        open.insert((cost + more, seen.len()), longer);
+                        open.insert((2 * cost + more, seen.len()), longer);
                     }
                 }
             }
