@@ -17,7 +17,9 @@ fn thing(SharedUse { kind, name, .. }: &SharedUse) -> String {
         (SharedKind::Directory, _) => "the current directory".to_owned(),
         (SharedKind::Descriptors, _) => "the numbers of file descriptors".to_owned(),
         (SharedKind::CallSite, _) => "`tracing`'s cache of call sites".to_owned(),
-        (SharedKind::Static | SharedKind::ForeignStatic, path) => format!("the static `{}`", source_name(path)),
+        (SharedKind::Static | SharedKind::ForeignStatic | SharedKind::Logger, path) => {
+            format!("the static `{}`", source_name(path))
+        }
     }
 }
 

@@ -15,9 +15,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 const WORK_MIN: u64 = 3 * WORK_PER_SECOND;
 const PARTS: u64 = 8;
 
-/// For one thing, a test considers this many of the lines that change it, and this many tests for each line.
-const LINES_MAX: usize = 6;
+/// For one thing, a test considers this many of the lines that change it, and this many tests on either side for each line.
+/// It keeps this many of those tests.
+const LINES_MAX: usize = 100;
 const TESTS_PER_LINE: usize = 3;
+const PARTNERS_PER_THING: u32 = 8;
 
 /// From this rank on, a thing is mostly a counter or a cache. The same two lines then get only so many pairs, and such pairs end
 /// when one part in so many of the work is used.
@@ -29,7 +31,7 @@ const UNLIKELY_PARTS: u64 = 4;
 const START_WORK: u64 = 40_000;
 
 /// The search of a pair gets at least and at most the work of this many schedules, depending on how many pairs there are.
-const SCHEDULES_MIN: u64 = 20;
+const SCHEDULES_MIN: u64 = 12;
 const SCHEDULES_MAX: u64 = 200;
 
 /// How the project runs a test among the others.
@@ -77,8 +79,8 @@ struct Candidate<'a> {
     partner: usize,
     used: &'a SharedUse,
     change: &'a SharedUse,
-    /// How many candidates the test has had for this thing before.
-    nth: u32,
+    /// Grows with the test's earlier candidates for this thing, and with the number of tests that share the lines of either test.
+    doubt: u32,
 }
 
 fn is_outside_process(kind: SharedKind) -> bool {
@@ -132,25 +134,22 @@ impl<'a> Suite<'a> {
         // The last use of a thing is mostly the one that the test checks.
         let uses = self.uses[test].iter().rev().filter(|it| member.wants_partners && is_exposed(member, it));
         for used in uses.filter(|it| things.insert((it.kind, &it.name.0))) {
-            let mut nearest: Vec<(usize, &SharedUse)> = Vec::new();
-            for tests in self.changes_of(test, used).iter().filter(|it| it.len() > 1 || it[0].0 != test).take(LINES_MAX)
-            {
+            let (mut nearest, lines) = (Vec::new(), self.changes_of(test, used));
+            // A lookup under a mutex is a change too. It differs from a registration in that many tests share its line.
+            let own_lines = lines.iter().filter(|tests| tests.binary_search_by_key(&test, |(it, _)| *it).is_ok());
+            let own_crowd = own_lines.map(|tests| tests.len().ilog2()).min().unwrap_or(0);
+            for tests in lines.iter().take(LINES_MAX) {
                 let at = tests.partition_point(|(other, _)| *other < test);
                 let around = &tests[at.saturating_sub(TESTS_PER_LINE)..tests.len().min(at + TESTS_PER_LINE + 1)];
-                let mut others: Vec<_> = around.iter().copied().filter(|(other, _)| *other != test).collect();
-                others.sort_by_key(|(other, _)| other.abs_diff(test));
-                nearest.extend(others.into_iter().take(TESTS_PER_LINE));
+                let others = around.iter().filter(|(other, _)| *other != test);
+                nearest.extend(others.map(|&(other, change)| (other, change, tests.len().ilog2())));
             }
-            nearest.sort_by_key(|(other, change)| (change.rank(), other.abs_diff(test), *other));
+            nearest.sort_by_key(|(other, change, crowd)| (change.rank(), *crowd, other.abs_diff(test), *other));
             let mut partners = BTreeSet::new();
-            let distinct = nearest.into_iter().filter(|(other, _)| partners.insert(*other));
-            candidates.extend(distinct.zip(0..).map(|((partner, change), nth)| Candidate {
-                test,
-                partner,
-                used,
-                change,
-                nth,
-            }));
+            let distinct = nearest.into_iter().filter(|(other, ..)| partners.insert(*other));
+            for ((partner, change, crowd), nth) in distinct.zip(0..PARTNERS_PER_THING) {
+                candidates.push(Candidate { test, partner, used, change, doubt: nth + crowd.midpoint(own_crowd) });
+            }
         }
         candidates
     }
@@ -191,14 +190,14 @@ impl<'a> Suite<'a> {
     fn ranked(&self) -> Vec<Candidate<'a>> {
         let mut candidates: Vec<_> = (0..self.members.len()).flat_map(|test| self.candidates(test)).collect();
         let work = |it: &Candidate<'_>| self.members[it.test].footprint.work + self.members[it.partner].footprint.work;
-        candidates.sort_by_key(|it| (it.nth, work(it)));
+        candidates.sort_by_key(|it| (it.doubt, work(it)));
         let (mut groups, mut ranked) = (HashMap::<_, u32>::new(), Vec::new());
         for it in candidates {
             let lines = (it.change.site.caller, it.used.site.caller);
             let count = groups.entry((self.members[it.test].binary, &it.used.name, lines)).or_default();
             *count += 1;
             if it.change.rank() < UNLIKELY_RANK || *count <= UNLIKELY_PAIRS_MAX {
-                ranked.push((2 * it.change.rank() + it.nth + count.ilog2(), it));
+                ranked.push((2 * it.change.rank() + it.doubt + count.ilog2(), it));
             }
         }
         ranked.sort_by_key(|(rank, _)| *rank);

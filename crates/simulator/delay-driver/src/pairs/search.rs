@@ -1,6 +1,6 @@
 //! Searches the schedules of one pair of tests.
 //!
-//! A pair has room for about twenty schedules, and the simulator offers only the places at which the two tests race with each other. So
+//! A pair has room for only a dozen schedules in a large suite, and the simulator offers only the places at which the two tests race with each other. So
 //! this search draws no samples. It runs each way to start the pair, and then adds delays in the order of their cost, cheapest first.
 
 use crate::{

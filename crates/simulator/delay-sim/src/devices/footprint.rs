@@ -7,7 +7,7 @@ use crate::{
     history::table::Table,
     scenario::Text,
     scheduler::Scheduler,
-    wire::{Fact, Facts, Limits, MILLISECOND, Settings, SharedKind, SharedUse, Site, Switch, Usage},
+    wire::{Fact, Facts, Limits, MILLISECOND, Settings, SharedKind, SharedUse, Site, Switch, Taken, Usage},
 };
 use std::{
     cmp::Reverse,
@@ -20,6 +20,9 @@ const USES_MAX: usize = 6;
 
 /// A report names at most this many things.
 const DISTURBANCES_MAX: usize = 3;
+
+/// A change counts as interrupted if a delay follows within this many steps.
+const STEPS_TO_DELAY: u32 = 2;
 
 /// Who has used a thing, where and when.
 #[derive(Clone, Copy)]
@@ -77,8 +80,8 @@ pub(crate) struct Footprint {
     by_name: BTreeMap<SharedKind, BTreeMap<String, usize>>,
     /// By address. An address has `None` if it belongs to no static of the program.
     words: Table<usize, Option<Word>>,
-    /// The process that has made the latest atomic operation, and the static, if that operation has read one.
-    after_static: Option<(usize, usize)>,
+    /// For each process whose latest atomic operation has read a static: that static, and the site of the read.
+    after_static: Table<usize, (usize, Site)>,
     /// The disturbances at the test's latest panic. Its unwinding may use further things.
     at_panic: Option<Vec<SharedUse>>,
 }
@@ -93,7 +96,7 @@ impl Footprint {
 
     fn thing(&mut self, kind: SharedKind, name: &str) -> Option<usize> {
         let known = self.by_name.entry(kind).or_default();
-        if !known.contains_key(name) && (known.len() < THINGS_MAX || self.is_of_pair) {
+        if !known.contains_key(name) && (known.len() < THINGS_MAX && kind != SharedKind::Logger || self.is_of_pair) {
             known.insert(name.to_owned(), self.things.len());
             let name = name.to_owned();
             self.things.push(Thing { kind, name, uses: Vec::new(), partners_change: None, disturbance: None });
@@ -144,20 +147,20 @@ impl Footprint {
             self.words.insert(address, word);
         }
         self.notice_change(address, value);
-        self.after_static = None;
+        self.after_static.remove(&process);
         if let Some(Some(Word { thing, read })) = self.words.get_mut(&address) {
             *read = (usage == Usage::Reads).then_some((value, user));
             let thing = *thing;
-            self.after_static = (usage == Usage::Reads).then_some((process, thing));
+            self.after_static.extend((usage == Usage::Reads).then_some((process, (thing, user.site))));
             self.add_use(thing, (usage, user));
         }
     }
 
     /// The `process` makes an atomic operation outside the statics. If it has just read a static, the memory is taken to belong to that
-    /// static, as the mutex in a `LazyLock<Arc<Mutex<_>>>` does.
-    pub(crate) fn add_other_memory(&mut self, new: Use, process: usize) {
-        if let Some((_, thing)) = self.after_static.take().filter(|(reader, _)| *reader == process) {
-            self.add_use(thing, new);
+    /// static, as the mutex in a `LazyLock<Arc<Mutex<_>>>` does. The use has the line that names the static.
+    pub(crate) fn add_other_memory(&mut self, (usage, user): Use, process: usize) {
+        if let Some((thing, site)) = self.after_static.remove(&process) {
+            self.add_use(thing, (usage, User { site, ..user }));
         }
     }
 
@@ -178,20 +181,25 @@ impl Footprint {
         }
     }
 
-    fn disturbances(&self) -> Vec<SharedUse> {
+    /// Among statics, one that the partner has changed just before one of the `delays` comes first.
+    fn disturbances(&self, delays: &[Taken]) -> Vec<SharedUse> {
+        let is_before_delay = |step| delays.iter().any(|delay| (step..=step + STEPS_TO_DELAY).contains(&delay.step));
         let mut all: Vec<_> = self.things.iter().filter_map(|it| Some((it, it.disturbance?))).collect();
-        all.sort_by_key(|(thing, [change, (_, user)])| (thing.record(*change).rank(), Reverse(user.step)));
+        all.sort_by_key(|(thing, [change, (_, user)])| {
+            let rank = thing.record(*change).rank();
+            (rank > 0, !is_before_delay(change.1.step), rank, Reverse(user.step))
+        });
         all.into_iter().take(DISTURBANCES_MAX).flat_map(|(thing, uses)| uses.map(|it| thing.record(it))).collect()
     }
 
     /// The test panics.
-    pub(crate) fn keep_disturbances(&mut self) {
-        self.at_panic = Some(self.disturbances());
+    pub(crate) fn keep_disturbances(&mut self, delays: &[Taken]) {
+        self.at_panic = Some(self.disturbances(delays));
     }
 
-    pub(crate) fn report(&self, facts: &mut Facts) {
+    pub(crate) fn report(&self, delays: &[Taken], facts: &mut Facts) {
         if self.is_recorded && self.is_of_pair {
-            facts.set(Fact::Disturbances, &self.at_panic.clone().unwrap_or_else(|| self.disturbances()));
+            facts.set(Fact::Disturbances, &self.at_panic.clone().unwrap_or_else(|| self.disturbances(delays)));
         } else if self.is_recorded {
             let uses = self.things.iter().flat_map(|thing| thing.uses.iter().map(|it| thing.record(*it)));
             facts.set(Fact::Footprint, &uses.collect());

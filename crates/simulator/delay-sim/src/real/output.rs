@@ -43,7 +43,7 @@ impl Output {
         }
         // Only the test's own failure counts, so a panic of its partner is only output.
         if is_panic(bytes) && !scheduler.me().is_partner {
-            devices.footprint.keep_disturbances();
+            devices.footprint.keep_disturbances(&scheduler.history.taken);
             let site = Site { caller: frames::panicking(), ..Site::default() };
             if scheduler.limits.is_narrated {
                 scheduler.set_stack(frames::panicking_stack());

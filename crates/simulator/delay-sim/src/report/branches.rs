@@ -11,7 +11,7 @@ use super::offers::Offers;
 use crate::{
     devices::fault_points::STATES_MAX,
     history::log::Entry,
-    wire::{Branch, Kind, delay},
+    wire::{Branch, Fact, Kind, delay},
 };
 
 /// No search gets through more, and telling them would slow its samples down.
@@ -21,7 +21,8 @@ impl Offers<'_> {
     fn alternatives_at(&self, entry: &Entry) -> impl Iterator<Item = u32> {
         let (since, is_choice) = (self.last_deviation, entry.kind == Kind::Choice);
         let is_new = entry.step > since;
-        let matters = entry.rival > since || is_new && entry.hands_over;
+        // In a pair, only the races between the two tests are searched.
+        let matters = entry.rival > since || is_new && entry.hands_over && !self.scheduler.facts.has(Fact::HasPartner);
         let delays = [
             (delay::LONG, matters),
             (delay::AFTER, matters && entry.hides_more),
@@ -31,7 +32,7 @@ impl Offers<'_> {
         choices.chain(delays.into_iter().filter_map(|(delay, applies)| applies.then_some(delay)))
     }
 
-    /// The value of [`crate::wire::Fact::Branches`], if the log has them all.
+    /// The value of [`Fact::Branches`], if the log has them all.
     pub(super) fn branches(&self) -> Option<Vec<Branch>> {
         // A crash point with this many alternatives has more disk states than it offers.
         let omits_crash_states =

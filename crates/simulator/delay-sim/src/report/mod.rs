@@ -53,9 +53,9 @@ pub(crate) fn replies(scheduler: &mut Scheduler, devices: &mut Devices) -> impl 
 fn judge(scheduler: &mut Scheduler, devices: &Devices) {
     devices.tasks.judge_panics(scheduler);
     devices.hosts.judge_exits(scheduler);
+    devices.footprint.report(&scheduler.history.taken, &mut scheduler.facts);
     sleepers::races_with_background_timers(scheduler);
     let Scheduler { history: History { log, overlaps, io_errors, .. }, facts, schedule, end, .. } = scheduler;
-    devices.footprint.report(facts);
     io_errors.judge_at_end(*end, facts);
     log.hand_over();
     if overlaps.mark_overlaps(log, &schedule.settings) {

@@ -92,15 +92,15 @@ pub(crate) fn note_atomic(sim: &mut Sim, call: Call, (address, value): (usize, u
     if address == LOG_FILTER.load(Relaxed) {
         // A test without a subscriber gets no further than this filter when it runs alone.
         sim.devices.footprint.add(SharedKind::CallSite, &call.site.caller.to_string(), Usage::Changes, new.1);
-    } else if call.is_logging {
-        // The other statics of a logger only count and cache.
     } else if image.contains(&address) {
         let thing = || {
             let name = name_at(list, (address - image.start) as u32).filter(|name| !name.is_empty())?;
-            Some(
-                name.strip_prefix(FOREIGN_MARK)
-                    .map_or((SharedKind::Static, name), |it| (SharedKind::ForeignStatic, it)),
-            )
+            let kind = match name.strip_prefix(FOREIGN_MARK) {
+                _ if call.is_logging => SharedKind::Logger,
+                Some(_) => SharedKind::ForeignStatic,
+                None => SharedKind::Static,
+            };
+            Some((kind, name.trim_start_matches(FOREIGN_MARK)))
         };
         sim.devices.footprint.add_static((address, value), thing, new, sim.scheduler.current);
     } else {

@@ -38,6 +38,8 @@ named! {
         ForeignStatic = "foreign-static",
         /// The entry of one log line in `tracing`'s cache of call sites. Each test that comes to the line may change that entry.
         CallSite = "call-site",
+        /// Any other static of a logger. Those mostly count and cache, so no footprint has them, but a report may name one.
+        Logger = "logger",
     }
 }
 
@@ -68,6 +70,7 @@ impl SharedUse {
     /// How likely the change in this use is to disturb another test. The most likely kinds have 0.
     pub fn rank(&self) -> u32 {
         match self.kind {
+            SharedKind::Logger => 4,
             _ if self.usage == Usage::Initialises => 3,
             SharedKind::ForeignStatic => 2,
             SharedKind::Static | SharedKind::CallSite => 1,
