@@ -51,7 +51,8 @@ pub(super) struct Searched {
 fn further_delays(execution: &Execution) -> impl Iterator<Item = (u32, Deviation)> {
     let candidates = execution.candidates.iter().filter(|it| !it.is_choice && it.after == execution.taken.len());
     let highest = candidates.clone().map(|it| it.weight).max();
-    let at_places = candidates.flat_map(move |Candidate { weight, deviation, .. }| {
+    // The last places come first, because there a test checks its result or undoes its change.
+    let at_places = candidates.rev().flat_map(move |Candidate { weight, deviation, .. }| {
         let cost = match *weight {
             WITHIN_CALL => STEP_COST,
             weight if Some(weight) == highest => 2,
