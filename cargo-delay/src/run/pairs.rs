@@ -77,14 +77,14 @@ impl<'a> Pairing<'a> {
     /// Runs the pairs, and reports all held results. Returns whether the run goes on.
     pub(super) fn run(mut self, mut tell: impl FnMut(RunEvent) -> Result<(), Error>) -> Result<ControlFlow<()>, Error> {
         let (mut tests, mut places) = (Vec::new(), Vec::new());
-        for (at, Chosen { partners, excluded }) in Vec::from_iter(self.choose()) {
+        for (at, Chosen { partners, left_out }) in Vec::from_iter(self.choose()) {
             if !partners.is_empty() {
                 let mut test = self.plan.tests[at].clone();
-                places.push((at, Partners { excluded, undecided: partners.len() as u64, tried: 0 }));
+                places.push((at, Partners { undecided: partners.len() as u64, ..left_out }));
                 test.unchanged.iter_mut().for_each(|job| job.partners.clone_from(&partners));
                 tests.push(test);
             } else if let Some(mut run) = self.held.remove(&at) {
-                count(&mut run, Partners { excluded, ..Partners::default() });
+                count(&mut run, left_out);
                 tell(RunEvent::Ended(self.first + at, run))?;
             }
         }
@@ -129,8 +129,8 @@ fn merged(mut alone: Box<TestRun>, mut beside: TestRun, planned: Partners) -> Bo
             (mem::take(&mut found.findings), mem::take(&mut found.causes), mem::take(&mut found.risks));
         (story.finished, alone.end, alone.output) = (found.finished.take(), beside.end, beside.output);
     } else {
-        let done = beside.story.partners.unwrap_or(planned);
-        count(&mut alone, Partners { excluded: planned.excluded, ..done });
+        let Partners { tried, undecided, .. } = beside.story.partners.unwrap_or(planned);
+        count(&mut alone, Partners { tried, undecided, ..planned });
     }
     alone
 }

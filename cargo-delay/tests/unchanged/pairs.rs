@@ -13,7 +13,6 @@ mod variable {
 
     #[test]
     fn disturbed_reader() {
-        // A lock can be added here.
         assert!(env::var_os("PAIR_LEVEL").is_none(), "the level is set");
     }
 
@@ -37,22 +36,38 @@ mod registry {
 
     #[tokio::test]
     async fn disturbed_count() {
+        let plugins = Arc::clone(&PLUGINS);
         tokio::spawn(async {}).await.unwrap();
-        assert_eq!(PLUGINS.lock().unwrap().len(), 0);
+        assert_eq!(plugins.lock().unwrap().len(), 0);
     }
 }
 
 mod port {
-    use std::net::{TcpListener, TcpStream};
+    use std::net::TcpListener;
 
     #[test]
-    fn listens() {
-        let _listener = TcpListener::bind("127.0.0.1:50999").unwrap();
+    fn listens_if_it_can() {
+        let _listener = TcpListener::bind("127.0.0.1:50999");
     }
 
     #[test]
-    fn disturbed_refusal() {
-        assert!(TcpStream::connect("127.0.0.1:50999").is_err());
+    fn disturbed_listener() -> std::io::Result<()> {
+        TcpListener::bind("127.0.0.1:50999").map(drop)
+    }
+}
+
+mod subscriber {
+    use super::call_site::Recorder;
+    use tracing::subscriber::set_global_default;
+
+    #[test]
+    fn is_set_if_possible() {
+        _ = set_global_default(Recorder(Default::default()));
+    }
+
+    #[test]
+    fn disturbed_installation() {
+        set_global_default(Recorder(Default::default())).unwrap();
     }
 }
 

@@ -57,6 +57,9 @@ impl Session {
             return Ok(missing.map(|missing| PinState::Dormant { missing }));
         };
         let (event, has_remains) = match missing {
+            Missing::Race if let Some(pair) = &incident.schedule.settings.pair => {
+                (format!("the other test `{}`", pair.partner), true)
+            }
             Missing::Race if incident.schedule.settings.trial.is_some() => ("the command".to_owned(), false),
             Missing::Race => match &incident.calls[..] {
                 [] => ("the race".to_owned(), false),

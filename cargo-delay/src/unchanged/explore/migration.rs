@@ -10,7 +10,7 @@ use delay_formats::trace::Trace;
 use delay_sim::{
     http::Message,
     scenario::{Callable, REQUESTS},
-    wire::{REVISION, Settings},
+    wire::{REVISION, Settings, Start},
 };
 use std::mem;
 
@@ -33,6 +33,10 @@ impl Session {
         let mut incident = incident_of(&trace)?;
         let settings = &mut incident.schedule.settings;
         let revision = mem::replace(&mut settings.revision, REVISION);
+        // Running the tests one at a time is a fix for their overlap.
+        if let Some(pair) = settings.pair.as_mut().filter(|_| self.job.policy.isolation.runs_alone) {
+            pair.start = Start::InTurn;
+        }
         if revision < PROGRAMS {
             settings.real_binaries = vec![Settings::ALL_BINARIES.to_owned()];
         }

@@ -20,6 +20,7 @@ fn each_kind_of_sharing_is_named(project: &Project) {
         ("variable::", "the environment variable `PAIR_LEVEL`", "1 passed (1 sequential), 2 with a risk"),
         ("registry::", "the static `all::registry::PLUGINS`", "1 with a risk"),
         ("port::", "port 50999", "1 with a risk"),
+        ("subscriber::", "the static `tracing_core::dispatcher::GLOBAL_INIT`", "1 with a risk"),
         ("file::", "the path `$TMPDIR/scratch-$PID`", "2 with a risk"),
         ("directory::", "the current directory", "1 with a risk"),
         ("descriptor::", "the numbers of file descriptors", "1 with a risk"),
@@ -33,11 +34,11 @@ fn each_kind_of_sharing_is_named(project: &Project) {
 }
 
 fn sound_tests_and_real_children_stay_quiet(project: &Project) {
-    explore(project, "sound::").ends_with(0).says(&["also beside 1 other test", "2 passed"]);
+    explore(project, "sound::").ends_with(0).says(&["also with 1 other test", "2 passed"]);
     explore(project, "outside::").ends_with(0).says(&["1 pair not tried", "did not run together", "2 passed"]);
     explore(project, "late_child::").ends_with(0).says(&["1 pair not tried", "neither passed nor failed", "2 passed"]);
-    explore(project, "variable::disturbed").ends_with(0).says(&["2 passed"]).does_not_say("beside");
-    explore(project, "variable:: --without other-tests").ends_with(0).says(&["3 passed"]).does_not_say("beside");
+    explore(project, "variable::disturbed").ends_with(0).says(&["2 passed"]).does_not_say("also with");
+    explore(project, "variable:: --without other-tests").ends_with(0).says(&["3 passed"]).does_not_say("also with");
 }
 
 fn what_the_project_keeps_apart_never_overlaps(project: &Project) {
@@ -46,10 +47,11 @@ fn what_the_project_keeps_apart_never_overlaps(project: &Project) {
     project.outcome(command).ends_with(0).says(&["fails after the test `registry::leaves_a_plugin`", "1 with a risk"]);
 
     project.write(NEXTEST, "");
-    explore(project, "variable:: registry:: port::").ends_with(0).says(&["port 50999", "1 with a risk"]);
+    explore(project, "variable:: registry:: port::").ends_with(0).says(&["AddrInUse", "port 50999", "1 with a risk"]);
     explore(project, "variable:: --deny other-tests").ends_with(100).says(&["`PAIR_LEVEL`"]);
     project.write(NEXTEST, "[[profile.ci.overrides]]\nfilter = 'test(port::)'\ntest-group = 'port'\n");
-    explore(project, "port:: file::").ends_with(0).says(&["2 with a risk"]).does_not_say("port 50999");
+    // The name of the file has the id of the process, which differs under nextest.
+    explore(project, "port:: file::").ends_with(0).says(&["4 passed"]);
     fs::remove_file(project.path(NEXTEST)).unwrap();
 }
 
@@ -62,7 +64,7 @@ fn a_finding_replays_and_can_be_accepted_or_pinned(project: &Project) {
     // A pin brings its partner along.
     explore(project, "variable::disturbed_reader").ends_with(100).says(&["found by a pin"]);
     project.write("tests/all.rs", &TESTS.replace("fn a_late_writer", "fn the_renamed_writer"));
-    explore(project, "variable::disturbed_reader").ends_with(0).says(&["1 passed"]);
+    explore(project, "variable::disturbed_reader").ends_with(0).says(&["the other test `variable::a_late_writer`"]);
 }
 
 #[test]

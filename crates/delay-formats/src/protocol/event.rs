@@ -141,6 +141,8 @@ pub struct Partners {
     pub tried: u64,
     /// Those that have not run beside the test, because one of the two reaches outside the simulation.
     pub excluded: u64,
+    /// Those for which the run has had no time left, although they change something that is likely to matter.
+    pub skipped: u64,
     /// Those beside which some schedule has had no verdict.
     pub undecided: u64,
 }

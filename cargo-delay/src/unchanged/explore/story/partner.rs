@@ -25,16 +25,17 @@ fn thing(SharedUse { kind, name, .. }: &SharedUse) -> String {
 
 fn remedy(kind: SharedKind, start: Start) -> &'static str {
     match kind {
-        SharedKind::Port => "bind port 0, or let both tests hold the same lock while they use the port",
-        SharedKind::Path => "give each test a temporary directory of its own, or let both tests hold the same lock",
-        SharedKind::CallSite => {
-            "let both tests hold the same lock, or move the one with the subscriber to a test binary of its own"
+        SharedKind::Port => "bind port 0, or let both tests hold the same lock; under nextest, that takes a test group",
+        SharedKind::Path => "give each test a temporary directory of its own",
+        SharedKind::CallSite | SharedKind::Descriptors | SharedKind::Logger => {
+            "let both tests hold the same lock, or move one of them to a test binary of its own"
         }
-        SharedKind::Descriptors => "let both tests hold the same lock, or move this one to a test binary of its own",
         _ if start == Start::InTurn => {
-            "let the other test undo its change, or this one set what it needs; both also need the same lock, such as `#[serial]`"
+            "reset that state under a lock that both tests hold, or move one of them to a test binary of its own"
         }
-        _ => "let both tests hold the same lock, such as `#[serial]`, even if one of them only reads",
+        _ => {
+            "let both tests hold the same lock, such as `#[serial]`, until any change is undone, even if one only reads"
+        }
     }
 }
 

@@ -7,8 +7,8 @@
 
 use super::search::Partner;
 use crate::search::allowance::WORK_PER_SECOND;
-use delay_formats::protocol::Footprint;
-use delay_sim::wire::{SharedKind, SharedUse, Usage};
+use delay_formats::protocol::{Footprint, Partners};
+use delay_sim::wire::{PROCESS_ID, SharedKind, SharedUse, Usage};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// The pairs of a run get this much work, and one part in so many of what the tests have taken on their own.
@@ -66,8 +66,8 @@ pub struct Member<'a> {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Chosen {
     pub partners: Vec<Partner>,
-    /// How many further tests would be partners, if neither of the two reached outside the simulation.
-    pub excluded: u64,
+    /// The further tests that would be partners, but are excluded or skipped.
+    pub left_out: Partners,
 }
 
 /// A binary, and a thing within it.
@@ -83,14 +83,15 @@ struct Candidate<'a> {
     doubt: u32,
 }
 
-fn is_outside_process(kind: SharedKind) -> bool {
-    matches!(kind, SharedKind::Port | SharedKind::Path)
+/// Whether two processes would share the thing of this use.
+fn is_outside_process(SharedUse { kind, name, .. }: &SharedUse) -> bool {
+    *kind == SharedKind::Port || *kind == SharedKind::Path && !name.0.contains(PROCESS_ID)
 }
 
 /// Whether a change by another test can affect this `used` thing of a `member`.
 fn is_exposed(member: &Member<'_>, used: &SharedUse) -> bool {
     match used.kind {
-        kind if member.isolation.has_own_process => is_outside_process(kind),
+        _ if member.isolation.has_own_process => is_outside_process(used),
         SharedKind::Descriptors => used.usage == Usage::Reads,
         SharedKind::CallSite => member.footprint.scopes_subscriber,
         _ => true,
@@ -160,7 +161,8 @@ impl<'a> Suite<'a> {
         let is_likely = |it: &&SharedUse| {
             it.usage == Usage::Changes
                 && it.rank() < UNLIKELY_RANK
-                && matches!(it.kind, SharedKind::Variable | SharedKind::Directory | SharedKind::Static)
+                && !is_outside_process(it)
+                && !matches!(it.kind, SharedKind::Descriptors | SharedKind::CallSite)
         };
         let is_used =
             |change: &SharedUse| self.uses[test].iter().any(|it| (it.kind, &it.name) == (change.kind, &change.name));
@@ -219,7 +221,7 @@ pub fn choose(members: &[Member<'_>], work: u64) -> Vec<Chosen> {
         let ([own, other], of_test) = ([it.test, it.partner].map(|at| suite.members[at].footprint), order[it.test]);
         let is_likely = it.change.rank() < UNLIKELY_RANK;
         if own.reaches_outside || other.reaches_outside {
-            chosen[of_test].excluded += u64::from(is_likely);
+            chosen[of_test].left_out.excluded += u64::from(is_likely);
             continue;
         }
         let search_work = SCHEDULES_MIN * (own.work + other.work);
@@ -228,6 +230,8 @@ pub fn choose(members: &[Member<'_>], work: u64) -> Vec<Chosen> {
         if used + cost <= budget / if is_likely { 1 } else { UNLIKELY_PARTS } || used == 0 && is_likely {
             used += cost;
             chosen[of_test].partners.push(Partner { search_work, ..partner });
+        } else {
+            chosen[of_test].left_out.skipped += u64::from(is_likely);
         }
     }
     // The work that is left deepens the searches. Most of those end early, because their tests meet at few places.
@@ -270,7 +274,8 @@ mod tests {
     fn a_test_that_reaches_outside_is_counted_and_never_paired() {
         let inside = footprint(SharedKind::Port, "80", Usage::Changes, 1);
         let outside = Footprint { reaches_outside: true, ..inside.clone() };
-        assert_eq!(chosen(&[inside, outside]), [0, 1].map(|_| Chosen { partners: Vec::new(), excluded: 1 }));
+        let left_out = Partners { excluded: 1, ..Partners::default() };
+        assert_eq!(chosen(&[inside, outside]), [0, 1].map(|_| Chosen { partners: Vec::new(), left_out }));
     }
 
     #[test]

@@ -80,6 +80,12 @@ fn first_missing(saved: &[Injection], execution: &Execution) -> Option<usize> {
     saved.iter().position(|fault| injected.extract_if(.., |it| strength(it) == strength(fault)).next().is_none())
 }
 
+/// Whether an `execution` has not had the race, the trial or the partner of its `settings`.
+fn lacks_race(settings: &Settings, execution: &Execution) -> bool {
+    settings.is_generated() && !execution.has(Fact::Raced)
+        || settings.pair.is_some() && !execution.has(Fact::HasPartner)
+}
+
 impl Incident {
     /// The first part of the incident that did not happen in its `exact` replay.
     fn missing_in(&self, exact: &Execution) -> Option<Missing> {
@@ -90,7 +96,7 @@ impl Incident {
                 return Some(Missing::Race);
             }
         }
-        if settings.trial.is_some() && !exact.has(Fact::Raced) {
+        if lacks_race(settings, exact) {
             return Some(Missing::Race);
         }
         if let Some(index) = first_missing(self.schedule.injections(), exact) {
@@ -258,8 +264,7 @@ impl Search<'_> {
             }
             self.note_other_failure((schedule.clone(), narrated));
         }
-        let lacks_race = schedule.settings.is_generated() && !execution.has(Fact::Raced);
-        if lacks_race || execution.taken.len() < schedule.deviations.len() {
+        if lacks_race(&schedule.settings, &execution) || execution.taken.len() < schedule.deviations.len() {
             return Ok(None);
         }
         if variant.is_faithful {

@@ -48,6 +48,8 @@ const PARTLY_TRIED: &str = "a long command was interrupted and raced at only som
                             -v has the numbers, and a larger --budget tries more";
 const EXCLUDED_PAIRS: &str = "tests that share something did not run together if one has a server, a real child process, \
                               a disposable path or nodes";
+const SKIPPED_PAIRS: &str =
+    "not all tests that share something with this one ran with it; select fewer tests, or pass --run-budget";
 const UNDECIDED_PAIRS: &str = "some tests that share something neither passed nor failed when they ran together";
 const FILES_STAY: &str = "its changes to disposable paths or the target directory were real and were not reset, so a race to create those files can be missed";
 const OTHER_ALLOCATOR: &str = "heap memory was not checked, because the test has an allocator of its own; \
@@ -407,10 +409,11 @@ impl Account<'_> {
 }
 
 /// The row for the pairs of a test. No pair is asked for by name, so none leaves the test open.
-pub(crate) fn of_partners(Partners { tried, excluded, undecided }: Partners) -> Vec<Remark> {
-    let mut row = Row::default();
-    row.add(Claim, (tried > 0).then(|| format!("also beside {}", count(tried, "other test"))));
-    row.add(Claim, (excluded + undecided > 0).then(|| format!("{} not tried", count(excluded + undecided, "pair"))));
+pub(crate) fn of_partners(Partners { tried, excluded, skipped, undecided }: Partners) -> Vec<Remark> {
+    let (mut row, untried) = (Row::default(), excluded + undecided);
+    row.add(Claim, (tried > 0).then(|| format!("also with {}", count(tried, "other test"))));
+    row.add(Claim, (untried > 0).then(|| format!("{} not tried", count(untried, "pair"))));
+    row.add(Note, (skipped > 0).then_some(SKIPPED_PAIRS));
     row.add(Note, (excluded > 0).then_some(EXCLUDED_PAIRS));
     row.add(Note, (undecided > 0).then_some(UNDECIDED_PAIRS));
     row.remarks

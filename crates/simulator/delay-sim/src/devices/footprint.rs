@@ -21,6 +21,9 @@ const USES_MAX: usize = 6;
 /// A report names at most this many things.
 const DISTURBANCES_MAX: usize = 3;
 
+/// An atomic within this many bytes after the count of an `Arc` is taken to lie in that `Arc`.
+const ARC_BYTES: usize = 64;
+
 /// A change counts as interrupted if a delay follows within this many steps.
 const STEPS_TO_DELAY: u32 = 2;
 
@@ -82,6 +85,8 @@ pub(crate) struct Footprint {
     words: Table<usize, Option<Word>>,
     /// For each process whose latest atomic operation has read a static: that static, and the site of the read.
     after_static: Table<usize, (usize, Site)>,
+    /// By the address of its count, the static to which an `Arc` belongs.
+    arcs: BTreeMap<usize, usize>,
     /// The disturbances at the test's latest panic. Its unwinding may use further things.
     at_panic: Option<Vec<SharedUse>>,
 }
@@ -96,7 +101,7 @@ impl Footprint {
 
     fn thing(&mut self, kind: SharedKind, name: &str) -> Option<usize> {
         let known = self.by_name.entry(kind).or_default();
-        if !known.contains_key(name) && (known.len() < THINGS_MAX && kind != SharedKind::Logger || self.is_of_pair) {
+        if !known.contains_key(name) && (known.len() < THINGS_MAX || self.is_of_pair) {
             known.insert(name.to_owned(), self.things.len());
             let name = name.to_owned();
             self.things.push(Thing { kind, name, uses: Vec::new(), partners_change: None, disturbance: None });
@@ -115,7 +120,9 @@ impl Footprint {
                 *partners_change = Some(new);
             }
         } else if self.is_of_pair {
-            let is_affected = *kind != SharedKind::Descriptors || usage == Usage::Reads;
+            // A guard that restores a variable after the failing read is not the use that matters.
+            let has_read = *kind == SharedKind::Variable && disturbance.is_some_and(|[_, (it, _)]| it == Usage::Reads);
+            let is_affected = usage == Usage::Reads || *kind != SharedKind::Descriptors && !has_read;
             *disturbance = partners_change.filter(|_| is_affected).map(|change| [change, new]).or(*disturbance);
         } else if uses.iter().all(|(its_usage, it)| (*its_usage, it.site.caller) != (usage, user.site.caller))
             && uses.iter().filter(|(its_usage, _)| *its_usage == usage).count() < USES_MAX
@@ -158,10 +165,17 @@ impl Footprint {
 
     /// The `process` makes an atomic operation outside the statics. If it has just read a static, the memory is taken to belong to that
     /// static, as the mutex in a `LazyLock<Arc<Mutex<_>>>` does. The use has the line that names the static.
-    pub(crate) fn add_other_memory(&mut self, (usage, user): Use, process: usize) {
+    pub(crate) fn add_other_memory(&mut self, address: usize, (usage, user): Use, process: usize) {
         if let Some((thing, site)) = self.after_static.remove(&process) {
             self.add_use(thing, (usage, User { site, ..user }));
+        } else if let Some((_, &thing)) = self.arcs.range(address.saturating_sub(ARC_BYTES)..=address).next_back() {
+            self.add_use(thing, (usage, user));
         }
+    }
+
+    /// The `process` changes the count of an `Arc` at this `address`. If it has just read a static, it is cloning that static's `Arc`.
+    pub(crate) fn add_count(&mut self, address: usize, process: usize) {
+        self.arcs.extend(self.after_static.remove(&process).map(|(thing, _)| (address, thing)));
     }
 
     /// The addresses of the words whose last operation was a read.

@@ -41,6 +41,9 @@ impl Output {
         if pair::hears_failure(scheduler, bytes) {
             driver::tell(Fact::FailsInPair.into());
         }
+        if pair::is_progress(scheduler, bytes) {
+            return bytes.len() as isize;
+        }
         // Only the test's own failure counts, so a panic of its partner is only output.
         if is_panic(bytes) && !scheduler.me().is_partner {
             devices.footprint.keep_disturbances(&scheduler.history.taken);

@@ -45,6 +45,11 @@ pub(crate) fn hears_failure(scheduler: &mut Scheduler, bytes: &[u8]) -> bool {
     output.lines().filter_map(|line| line.strip_suffix(" --- FAILED")).any(|name| name == test_name())
 }
 
+/// Whether these `bytes` are libtest's marks for the progress of a pair. Those would land in the middle of the test's own output.
+pub(crate) fn is_progress(scheduler: &Scheduler, bytes: &[u8]) -> bool {
+    of(scheduler).is_some() && scheduler.current == 0 && matches!(bytes.trim_ascii(), b"." | b"1/2")
+}
+
 /// If libtest is starting one of the two tests, returns the process of that test. Both become ready with the second.
 pub(super) fn add_test(scheduler: &mut Scheduler) -> Option<usize> {
     let Pair { start, partner, .. } = of(scheduler).filter(|_| scheduler.current == 0)?;

@@ -16,7 +16,7 @@ use crate::{
     machine::frames::{self, Call},
     real::files::absolute,
     scheduler::{pair, programs::TEST},
-    wire::{ENVIRONMENT_LOCK, FILES, FOREIGN_MARK, Fact, Kind, SharedKind, Site, Usage, mix_bytes},
+    wire::{Code, ENVIRONMENT_LOCK, FILES, FOREIGN_MARK, Fact, Kind, PROCESS_ID, SharedKind, Site, Usage, mix_bytes},
 };
 use std::{
     env,
@@ -85,18 +85,27 @@ pub(crate) fn logging_races(sim: &Sim, address: usize) -> bool {
 /// The running process is about to make an atomic operation in this `call`, on a word whose first byte has this `value`.
 pub(crate) fn note_atomic(sim: &mut Sim, call: Call, (address, value): (usize, u8), usage: Use) {
     let Some(Statics { image, list, .. }) = STATICS.get() else { return };
-    if call.site.caller == 0 || call.purpose.is_some() || sim.programs.running != TEST {
+    if call.site.caller == 0 || call.purpose == Some(Code::Parking) || sim.programs.running != TEST {
         return;
     }
+    if call.purpose == Some(Code::Refcount) {
+        return sim.devices.footprint.add_count(address, sim.scheduler.current);
+    }
     let new = (if usage == Use::Read { Usage::Reads } else { Usage::Changes }, User::at(sim.scheduler, call.site));
-    if address == LOG_FILTER.load(Relaxed) {
+    let is_filter = address == LOG_FILTER.load(Relaxed);
+    if is_filter && usage == Use::Read {
         // A test without a subscriber gets no further than this filter when it runs alone.
         sim.devices.footprint.add(SharedKind::CallSite, &call.site.caller.to_string(), Usage::Changes, new.1);
-    } else if image.contains(&address) {
+    }
+    if image.contains(&address) {
         let thing = || {
             let name = name_at(list, (address - image.start) as u32).filter(|name| !name.is_empty())?;
+            // The thing for each log line stands for `tracing`'s statics about call sites.
+            if name.ends_with("CALLSITE") || name.contains("tracing_core::callsite::") {
+                return None;
+            }
             let kind = match name.strip_prefix(FOREIGN_MARK) {
-                _ if call.is_logging => SharedKind::Logger,
+                _ if call.is_logging || is_filter => SharedKind::Logger,
                 Some(_) => SharedKind::ForeignStatic,
                 None => SharedKind::Static,
             };
@@ -104,7 +113,7 @@ pub(crate) fn note_atomic(sim: &mut Sim, call: Call, (address, value): (usize, u
         };
         sim.devices.footprint.add_static((address, value), thing, new, sim.scheduler.current);
     } else {
-        sim.devices.footprint.add_other_memory(new, sim.scheduler.current);
+        sim.devices.footprint.add_other_memory(address, new, sim.scheduler.current);
     }
 }
 
@@ -210,7 +219,7 @@ pub(crate) fn before_look_at_descriptors(sim: &mut Sim) {
 /// The name of the file at an absolute `path`, which is the same for all tests if they would use one file under `cargo test`.
 fn common_name(path: &Path) -> String {
     let in_temporary = path.strip_prefix(env::temp_dir()).map(|rest| Path::new("$TMPDIR").join(rest));
-    in_temporary.as_deref().unwrap_or(path).to_string_lossy().replace(&std::process::id().to_string(), "$PID")
+    in_temporary.as_deref().unwrap_or(path).to_string_lossy().replace(&std::process::id().to_string(), PROCESS_ID)
 }
 
 /// The running process reads or changes the file at `path`, which begins with `.` if it is relative.

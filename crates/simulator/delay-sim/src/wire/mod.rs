@@ -37,7 +37,7 @@ pub use incident::{Disruption, Draw, Incident, Injection, Sample, Scale, TEST_HO
 pub use library::LibraryHook;
 pub use memory::Culprit;
 pub use pairs::{
-    ENVIRONMENT_LOCK, FOREIGN_MARK, PARTNER, Pair, STATICS_EXTENSION, SharedKind, SharedUse, Start, Usage,
+    ENVIRONMENT_LOCK, FOREIGN_MARK, PARTNER, PROCESS_ID, Pair, STATICS_EXTENSION, SharedKind, SharedUse, Start, Usage,
 };
 pub use reply::{
     Candidate, Effect, Event, FILES, FileAction, FileCall, Kind, MAIN, REQUEST, Relevance, Reply, SOCKETS,

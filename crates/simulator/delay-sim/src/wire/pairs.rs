@@ -12,6 +12,9 @@ use crate::{
 /// The name of the thread that runs the partner's function. The names of its tasks and threads begin in the same way.
 pub const PARTNER: &str = "other test/main";
 
+/// Stands for the id of the process in the name of a path.
+pub const PROCESS_ID: &str = "$PID";
+
 /// The extension of the file beside the map that names statics: a line `START NAME` for each, in the order of addresses. A line
 /// without a name ends the static before it.
 pub const STATICS_EXTENSION: &str = "statics";
@@ -38,7 +41,7 @@ named! {
         ForeignStatic = "foreign-static",
         /// The entry of one log line in `tracing`'s cache of call sites. Each test that comes to the line may change that entry.
         CallSite = "call-site",
-        /// Any other static of a logger. Those mostly count and cache, so no footprint has them, but a report may name one.
+        /// Any other static of a logger, such as its level or the global subscriber.
         Logger = "logger",
     }
 }
@@ -70,7 +73,7 @@ impl SharedUse {
     /// How likely the change in this use is to disturb another test. The most likely kinds have 0.
     pub fn rank(&self) -> u32 {
         match self.kind {
-            SharedKind::Logger => 4,
+            SharedKind::Logger => 3,
             _ if self.usage == Usage::Initialises => 3,
             SharedKind::ForeignStatic => 2,
             SharedKind::Static | SharedKind::CallSite => 1,
