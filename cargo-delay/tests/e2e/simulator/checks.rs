@@ -35,6 +35,10 @@ const MEMORY_CHECKS: [&str; 7] = [
     "freed_memory",
 ];
 
+/// A result counts the commands and the pairs that an obstacle has kept from being tried, and is not `OPEN` for them. `commands.rs` and
+/// `pairs.rs` test those counts.
+const ONLY_COUNTED: [Risk; 2] = [Risk::Commands, Risk::OtherTests];
+
 /// A dependency that publishes a value with `Relaxed`.
 const SLOT: &str = "
     use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -97,7 +101,7 @@ fn remove_lld(project: &Project, command: &mut Command) {
 
 #[test]
 fn each_check_finds_its_bug_or_says_why_it_has_not_looked() {
-    for risk in Risk::ALL {
+    for risk in Risk::ALL.into_iter().filter(|risk| !ONLY_COUNTED.contains(risk)) {
         assert!(CHECKS.iter().chain(&MEMORY_CHECKS).any(|test| test.replace('_', "-") == risk.name()), "{risk}");
     }
     let source = format!("package = 'delay-tokio', path = '{}/tokio'", env!("CARGO_MANIFEST_DIR"));

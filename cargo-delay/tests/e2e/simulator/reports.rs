@@ -48,7 +48,7 @@ fn a_race_on_a_file_names_the_calls_and_a_replay_gives_the_same_reason() {
     };
     let [check, act] = [
         ("Path::is_file on `paste` (not found)", "looks"),
-        ("fs::write on `paste` (creates it, writes 4 bytes)", "takes the name"),
+        ("fs::write on `paste` (truncates it, writes 4 bytes)", "takes the name"),
     ]
     .map(|(call, line)| format!("calls {call}, at {}", place(line)));
     let found = explore("a_name_is_taken_twice").ends_with(100).says(&[&check, &act]).stderr;

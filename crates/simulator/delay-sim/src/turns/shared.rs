@@ -98,11 +98,12 @@ pub(crate) fn note_atomic(sim: &mut Sim, call: Call, (address, value): (usize, u
         sim.devices.footprint.add(SharedKind::CallSite, &call.site.caller.to_string(), Usage::Changes, new.1);
     }
     if image.contains(&address) {
+        let is_in_pair = pair::of(sim.scheduler).is_some();
         let thing = || {
             let name = name_at(list, (address - image.start) as u32).filter(|name| !name.is_empty())?;
-            // The thing for each log line stands for `tracing`'s statics about call sites.
+            // In a footprint, the thing for each log line stands for `tracing`'s statics about call sites.
             if name.ends_with("CALLSITE") || name.contains("tracing_core::callsite::") {
-                return None;
+                return (is_in_pair && name.ends_with("CALLSITE")).then_some((SharedKind::CallSite, name));
             }
             let kind = match name.strip_prefix(FOREIGN_MARK) {
                 _ if call.is_logging || is_filter => SharedKind::Logger,
