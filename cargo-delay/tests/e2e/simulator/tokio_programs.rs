@@ -134,7 +134,7 @@ fn a_task_is_delayed_before_its_end_and_the_hints_repeat_the_build() {
 #[test]
 fn what_cannot_be_explored_is_said() {
     let _ = fs::remove_file(SERVICE.path("../past"));
-    explore("10", "needs_its_flavor own_past waits_in_select").ends_with(0).says(&[
+    explore("10", "needs_its_flavor own_past waits_in_select").ends_with(0).says_each(&[
         "set aside (flavor)",
         "two runs of one schedule differed",
         "main at src/special.rs:",
