@@ -63,9 +63,10 @@ fn further_delays(execution: &Execution) -> impl Iterator<Item = (u32, Deviation
         [(cost, long), (cost + 1, delay::UNTIL_PASSED)]
             .map(|(cost, alternative)| (cost, Deviation { alternative, ..deviation.clone() }))
     });
-    // A place stands for several steps, of which the simulator has drawn one. The branches are all of those steps.
+    // A place stands for several steps, of which the simulator has drawn one. The branches are all of those steps, and the
+    // first of them come first, because two tests mostly meet within a call while they initialise something.
     let branches = execution.values(Fact::Branches).filter(|it| it.after == execution.taken.len());
-    at_places.chain(branches.map(|it| (STEP_COST, it.deviation)))
+    branches.map(|it| (STEP_COST, it.deviation)).chain(at_places)
 }
 
 /// Runs the test beside its `partner` under these `settings`, until a schedule fails or the work is done.
@@ -73,10 +74,11 @@ pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner
     let (seed, end) = (driver.budget.seed, driver.work.saturating_add(partner.search_work));
     let delays_max = driver.budget.max_delays.map_or(DELAYS_MAX, |most| most.min(DELAYS_MAX)) as usize;
     let start = |pair| Schedule::new(Settings { pair: Some(pair), ..settings.clone() }, seed, Vec::new());
-    // By cost, and then by the order in which they were added.
-    let mut open: BTreeMap<_, _> = partner.pairs().enumerate().map(|(nth, pair)| ((0, nth), start(pair))).collect();
+    // By cost, then by the delay's position among those of its execution, so that the ways to start take turns, and then by age.
+    let mut open: BTreeMap<_, _> = partner.pairs().enumerate().map(|(nth, pair)| ((0, 0, nth), start(pair))).collect();
     let (mut seen, mut has_verdict) = (open.values().cloned().collect::<HashSet<_>>(), true);
-    while let Some(((cost, _), schedule)) = open.pop_first().filter(|((cost, _), _)| *cost == 0 || driver.work < end) {
+    while let Some(((cost, ..), schedule)) = open.pop_first().filter(|((cost, ..), _)| *cost == 0 || driver.work < end)
+    {
         let time = driver.baseline_time_left();
         if time.is_zero() || driver.runner.is_interrupted() {
             return Ok(Searched { failure: None, has_verdict: has_verdict && cost > 0 });
@@ -89,12 +91,15 @@ pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner
             Outcome::Unknown(_) => has_verdict = false,
             _ if schedule.settings.pair.as_ref().is_some_and(|pair| pair.start == Start::InTurn) => {}
             _ => {
-                for (more, deviation) in further_delays(&execution).filter(|_| schedule.deviations.len() < delays_max) {
+                let delays = further_delays(&execution).filter(|_| schedule.deviations.len() < delays_max);
+                let mut positions = BTreeMap::<u32, u32>::new();
+                for (more, deviation) in delays {
                     let mut longer = schedule.clone();
                     longer.deviations.push(deviation);
                     // Doubling the earlier cost puts all single delays before the second ones.
                     if seen.insert(longer.clone()) {
-                        open.insert((2 * cost + more, seen.len()), longer);
+                        let position = positions.entry(more).and_modify(|it| *it += 1).or_default();
+                        open.insert((2 * cost + more, *position, seen.len()), longer);
                     }
                 }
             }
