@@ -74,7 +74,7 @@ pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner
     let (seed, end) = (driver.budget.seed, driver.work.saturating_add(partner.search_work));
     let delays_max = driver.budget.max_delays.map_or(DELAYS_MAX, |most| most.min(DELAYS_MAX)) as usize;
     let start = |pair| Schedule::new(Settings { pair: Some(pair), ..settings.clone() }, seed, Vec::new());
-    // By cost, then by the delay's position among those of its execution, so that the ways to start take turns, and then by age.
+    // By cost, and then by age. Delays within calls are many, so there the ways to start take turns by the middle part of the key.
     let mut open: BTreeMap<_, _> = partner.pairs().enumerate().map(|(nth, pair)| ((0, 0, nth), start(pair))).collect();
     let (mut seen, mut has_verdict) = (open.values().cloned().collect::<HashSet<_>>(), true);
     while let Some(((cost, ..), schedule)) = open.pop_first().filter(|((cost, ..), _)| *cost == 0 || driver.work < end)
@@ -92,14 +92,14 @@ pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner
             _ if schedule.settings.pair.as_ref().is_some_and(|pair| pair.start == Start::InTurn) => {}
             _ => {
                 let delays = further_delays(&execution).filter(|_| schedule.deviations.len() < delays_max);
-                let mut positions = BTreeMap::<u32, u32>::new();
+                let mut turn = 0;
                 for (more, deviation) in delays {
                     let mut longer = schedule.clone();
                     longer.deviations.push(deviation);
                     // Doubling the earlier cost puts all single delays before the second ones.
                     if seen.insert(longer.clone()) {
-                        let position = positions.entry(more).and_modify(|it| *it += 1).or_default();
-                        open.insert((2 * cost + more, *position, seen.len()), longer);
+                        turn += u32::from(more == STEP_COST);
+                        open.insert((2 * cost + more, if more < STEP_COST { 0 } else { turn }, seen.len()), longer);
                     }
                 }
             }
