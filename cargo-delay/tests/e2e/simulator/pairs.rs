@@ -70,7 +70,7 @@ fn a_finding_replays_and_can_be_accepted_or_pinned(project: &Project) {
 #[test]
 fn tests_that_share_something_run_together() {
     let chapter = include_str!("../../../../docs/guide/flaky-tests.md").split_once("## Tests that disturb").unwrap().1;
-    let project = package_depending("pairs", "version = '1'", first_block(chapter, "rust"), TRACING);
+    let project = package_depending("pairs", "version = '1'", first_block(chapter, "text"), TRACING);
     let _ = fs::remove_dir_all(project.path(".config"));
     project.write("tests/all.rs", TESTS);
     explore_in(&project, "--lib --samples 20 --strict").ends_with(100).says(&quoted_output(chapter));

@@ -95,7 +95,9 @@ fn random_calls_see_the_kernels_answers(project: &Project) {
     project.outcome(plain).ends_with(0);
     shell(project, SET_UP, HOME);
 
-    let outcome = explore(project, "random_").ends_with(100).says(&["8 passed, 2 inconclusive, 6 failed"]);
+    // These tests change the current directory, so they do disturb each other.
+    let words = ["test", "--samples", "20", "--no-fail-fast", "-j2", "--without", "other-tests", "random_"];
+    let outcome = run(project, &[], &words).ends_with(100).says(&["8 passed, 2 inconclusive, 6 failed"]);
     let outcome = outcome.does_not_say("kernel's answer").does_not_say("warning");
     let outcome = outcome.says(&["a child process would change ", "files/14/"]);
     outcome.says(&["it changes ", "files/15/", "its child process would not see the private view"]);
