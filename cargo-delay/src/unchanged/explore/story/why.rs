@@ -243,6 +243,12 @@ impl<'a> Story<'a> {
     }
 }
 
+/// Whether one pair of swapped accesses reads the contents of a file, where an `earlier` pair only looks at a file's metadata.
+fn says_more(pair: [Located<'_>; 2], earlier: [Located<'_>; 2]) -> bool {
+    let has = |pair: [Located<'_>; 2], action| pair.iter().any(|(event, _)| event.file.action == action);
+    has(pair, FileAction::Reads) && has(earlier, FileAction::LooksUp)
+}
+
 impl<'a> Comparison<'_, 'a> {
     fn contrast(&self, here: Option<usize>, instead: usize) -> Why {
         let other = self.passing.lines[instead].event;
@@ -312,7 +318,9 @@ impl<'a> Comparison<'_, 'a> {
                 if let Some((first, _, other)) =
                     swapped.min_by_key(|(it, has_changed, _)| (*has_changed, is_lookup(it)))
                     && let level = self.failing.level(first.0).min(self.failing.level(event))
-                    && best.map_or(level >= least, |(best, _, _)| level > best)
+                    && best.map_or(level >= least, |(best, pair, _)| {
+                        level > best || level == best && says_more([*first, second], pair)
+                    })
                 {
                     best = Some((level, [*first, second], [there.1, other.1]));
                 }
