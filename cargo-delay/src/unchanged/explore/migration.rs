@@ -2,7 +2,7 @@
 //!
 //! The simulator has one behaviour. To a pin, a change of the simulator looks like an edit of the program, and the search around the
 //! pin follows such edits. So a new step or a corrected device needs nothing here. A migration is needed only where the same
-//! settings or names would now mean something else.
+//! settings or names would now mean something else. A saved pair of tests is also adapted to how the project runs them now.
 
 use super::{saved_incident::incident_of, session::Session};
 use delay_driver::{need::Halt, pins::Incident};
@@ -33,7 +33,8 @@ impl Session {
         let mut incident = incident_of(&trace)?;
         let settings = &mut incident.schedule.settings;
         let revision = mem::replace(&mut settings.revision, REVISION);
-        // Running the tests one at a time is a fix for their overlap.
+        // The trace may record a failure of two overlapping tests. If the project now runs this test alone, they can no longer
+        // overlap, so the pin runs one test after the other and accepts that fix.
         if let Some(pair) = settings.pair.as_mut().filter(|_| self.job.policy.isolation.runs_alone) {
             pair.start = Start::InTurn;
         }

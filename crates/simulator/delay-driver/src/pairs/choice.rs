@@ -11,7 +11,7 @@ use delay_formats::protocol::{Footprint, Partners};
 use delay_sim::wire::{PROCESS_ID, SharedKind, SharedUse, Usage};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// The pairs of a run get this much work, and one part in so many of what the tests have taken on their own.
+/// The budget for all pairs of a run is `WORK_MIN`, plus the work of the tests' own searches divided by `PARTS`.
 const WORK_MIN: u64 = 3 * WORK_PER_SECOND;
 const PARTS: u64 = 8;
 
@@ -21,8 +21,8 @@ const LINES_MAX: usize = 100;
 const TESTS_PER_LINE: usize = 3;
 const PARTNERS_PER_THING: u32 = 8;
 
-/// From this rank on, a thing is mostly a counter or a cache. The same two lines then get only so many pairs, and such pairs end
-/// when one part in so many of the work is used.
+/// A shared resource of `UNLIKELY_RANK` or above is usually a harmless counter or cache. It gets at most `UNLIKELY_PAIRS_MAX`
+/// pairs for the same two source lines, and only until the budget divided by `UNLIKELY_PARTS` has been used.
 const UNLIKELY_RANK: u32 = 2;
 const UNLIKELY_PAIRS_MAX: u32 = 2;
 const UNLIKELY_PARTS: u64 = 4;
@@ -79,11 +79,12 @@ struct Candidate<'a> {
     partner: usize,
     used: &'a SharedUse,
     change: &'a SharedUse,
-    /// Grows with the test's earlier candidates for this thing, and with the number of tests that share the lines of either test.
+    /// A penalty in the ranking. It is higher if the test has nearer partners for this resource, or if many tests reach the same lines.
     doubt: u32,
 }
 
-/// Whether two processes would share the thing of this use.
+/// Whether tests would share this resource even in separate processes, as they do under nextest. That is true of a port,
+/// and of a path that does not contain the process id.
 fn is_outside_process(SharedUse { kind, name, .. }: &SharedUse) -> bool {
     *kind == SharedKind::Port || *kind == SharedKind::Path && !name.0.contains(PROCESS_ID)
 }

@@ -51,7 +51,7 @@ pub(super) struct Searched {
 fn further_delays(execution: &Execution) -> impl Iterator<Item = (u32, Deviation)> {
     let candidates = execution.candidates.iter().filter(|it| !it.is_choice && it.after == execution.taken.len());
     let highest = candidates.clone().map(|it| it.weight).max();
-    // The last places come first, because there a test checks its result or undoes its change.
+    // Delays late in the schedule are tried first, because a test usually checks its result or undoes its change near its end.
     let at_places = candidates.rev().flat_map(move |Candidate { weight, deviation, .. }| {
         let cost = match *weight {
             WITHIN_CALL => STEP_COST,
@@ -59,12 +59,13 @@ fn further_delays(execution: &Execution) -> impl Iterator<Item = (u32, Deviation
             _ => 3,
         };
         let long = if deviation.alternative == delay::AFTER { delay::AFTER } else { delay::LONG };
-        // The shorter delay ends in the middle of the other test, which would otherwise take two delays.
+        // Each place also gets a short delay, after which this test resumes while the other test is still running.
         [(cost, long), (cost + 1, delay::UNTIL_PASSED)]
             .map(|(cost, alternative)| (cost, Deviation { alternative, ..deviation.clone() }))
     });
-    // A place stands for several steps, of which the simulator has drawn one. The branches are all of those steps, and the
-    // first of them come first, because two tests mostly meet within a call while they initialise something.
+    // One call can contain several steps that race with the other test, and the candidates above include only one of them.
+    // `Fact::Branches` lists them all. They are tried in the order in which they ran, because two tests usually collide
+    // inside a call while they initialise a shared value, which happens early.
     let branches = execution.values(Fact::Branches).filter(|it| it.after == execution.taken.len());
     branches.map(|it| (STEP_COST, it.deviation)).chain(at_places)
 }
@@ -74,7 +75,8 @@ pub(super) fn search(driver: &mut Driver, settings: &Settings, partner: &Partner
     let (seed, end) = (driver.budget.seed, driver.work.saturating_add(partner.search_work));
     let delays_max = driver.budget.max_delays.map_or(DELAYS_MAX, |most| most.min(DELAYS_MAX)) as usize;
     let start = |pair| Schedule::new(Settings { pair: Some(pair), ..settings.clone() }, seed, Vec::new());
-    // By cost, and then by age. Delays within calls are many, so there the ways to start take turns by the middle part of the key.
+    // The schedules that are still to run, keyed by cost, turn and order of insertion. The turn numbers a schedule's many
+    // delays inside calls, so that each way to start the pair tries its first such delay before any tries its second.
     let mut open: BTreeMap<_, _> = partner.pairs().enumerate().map(|(nth, pair)| ((0, 0, nth), start(pair))).collect();
     let (mut seen, mut has_verdict) = (open.values().cloned().collect::<HashSet<_>>(), true);
     while let Some(((cost, ..), schedule)) = open.pop_first().filter(|((cost, ..), _)| *cost == 0 || driver.work < end)

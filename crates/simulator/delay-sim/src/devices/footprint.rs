@@ -112,7 +112,8 @@ impl Footprint {
     fn add_use(&mut self, thing: usize, new @ (usage, user): Use) {
         let Thing { kind, uses, partners_change, disturbance, .. } = &mut self.things[thing];
         if user.is_partner {
-            // Locking a mutex counts as a change even if the partner only reads. So of a static's changes in a row, the first is kept.
+            // Locking a mutex writes to it even if the partner only reads the data. The report therefore names the partner's first
+            // change of a static since the test last used it, and ignores the changes that follow.
             let is_seen = |(_, it): Use| disturbance.is_some_and(|[_, (_, test)]| test.step > it.step);
             let is_static = matches!(kind, SharedKind::Static | SharedKind::ForeignStatic);
             let is_kept = |change: Use| is_static && change.0 == Usage::Changes && !is_seen(change);
@@ -120,7 +121,8 @@ impl Footprint {
                 *partners_change = Some(new);
             }
         } else if self.is_of_pair {
-            // A guard that restores a variable after the failing read is not the use that matters.
+            // Once the test has read an environment variable that its partner changed, the report names that read. A later write,
+            // such as a drop guard that restores the old value, must not replace it.
             let has_read = *kind == SharedKind::Variable && disturbance.is_some_and(|[_, (it, _)]| it == Usage::Reads);
             let is_affected = usage == Usage::Reads || *kind != SharedKind::Descriptors && !has_read;
             *disturbance = partners_change.filter(|_| is_affected).map(|change| [change, new]).or(*disturbance);
@@ -173,7 +175,8 @@ impl Footprint {
         }
     }
 
-    /// The `process` changes the count of an `Arc` at this `address`. If it has just read a static, it is cloning that static's `Arc`.
+    /// Records that the `process` changes the reference count of an `Arc` at `address`. If its previous atomic operation read a
+    /// static, we assume that it is cloning an `Arc` stored there, and count later uses of that `Arc` as uses of the static.
     pub(crate) fn add_count(&mut self, address: usize, process: usize) {
         self.arcs.extend(self.after_static.remove(&process).map(|(thing, _)| (address, thing)));
     }

@@ -94,14 +94,15 @@ pub(crate) fn note_atomic(sim: &mut Sim, call: Call, (address, value): (usize, u
     let new = (if usage == Use::Read { Usage::Reads } else { Usage::Changes }, User::at(sim.scheduler, call.site));
     let is_filter = address == LOG_FILTER.load(Relaxed);
     if is_filter && usage == Use::Read {
-        // A test without a subscriber gets no further than this filter when it runs alone.
+        // Without a subscriber, a log line only reads the level filter. Beside a test that has a subscriber, the same line would
+        // also update `tracing`'s cache of call sites, so it is recorded as a change of that cache.
         sim.devices.footprint.add(SharedKind::CallSite, &call.site.caller.to_string(), Usage::Changes, new.1);
     }
     if image.contains(&address) {
         let is_in_pair = pair::of(sim.scheduler).is_some();
         let thing = || {
             let name = name_at(list, (address - image.start) as u32).filter(|name| !name.is_empty())?;
-            // In a footprint, the thing for each log line stands for `tracing`'s statics about call sites.
+            // The footprint already has an entry for each log line, so it leaves out `tracing`'s own statics for call sites.
             if name.ends_with("CALLSITE") || name.contains("tracing_core::callsite::") {
                 return (is_in_pair && name.ends_with("CALLSITE")).then_some((SharedKind::CallSite, name));
             }

@@ -41,7 +41,7 @@ named! {
         ForeignStatic = "foreign-static",
         /// The entry of one log line in `tracing`'s cache of call sites. Each test that comes to the line may change that entry.
         CallSite = "call-site",
-        /// Any other static of a logger, such as its level or the global subscriber.
+        /// A static that configures logging for the whole process, such as the maximum level or the global subscriber.
         Logger = "logger",
     }
 }
