@@ -7,7 +7,7 @@ use crate::support::{
 
 /// Each chapter, with the name that its test's file has in the quoted output.
 const CHAPTERS: [(&str, &str); 10] = [
-    ("counter", include_str!("../../../../docs/guide/first-test.md")),
+    ("counter", include_str!("../../../../docs/guide/tutorial.md")),
     ("sum", include_str!("../../../../docs/guide/from-tokio.md")),
     ("bank", include_str!("../../../../docs/guide/failures.md")),
     ("request", include_str!("../../../../docs/guide/faults.md")),
@@ -16,7 +16,7 @@ const CHAPTERS: [(&str, &str); 10] = [
     ("threads", include_str!("../../../../docs/guide/threads.md")),
     ("votes", include_str!("../../../../docs/guide/explorers-and-searches.md")),
     ("startup", include_str!("../../../../docs/guide/traces-and-pins.md")),
-    ("config", include_str!("../../../../docs/guide/what-is-controlled.md")),
+    ("config", include_str!("../../../../docs/reference/what-is-controlled.md")),
 ];
 
 #[test]
