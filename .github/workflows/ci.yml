@@ -27,7 +27,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - run: cargo install --locked --debug mdbook --version 0.5.2
+      - run: cargo install --locked --debug mdbook --version 0.5.4
       - run: .ci/book
       # The failures that our tests provoke must not become annotations.
       - run: env -u GITHUB_ACTIONS .ci/run

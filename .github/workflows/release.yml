@@ -1,4 +1,4 @@
-# Publishes the command's archives for a tag such as v0.7.0.
+# Publishes the command's archives for a tag such as v0.8.0.
 name: Release
 
 on:

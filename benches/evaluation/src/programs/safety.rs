@@ -1,6 +1,6 @@
 //! The clusters whose bug fails an assertion, a monitor or an invariant.
 //!
-//! `benches/clusters` compiles this table and its programs for madsim too, so they use only what its layer offers.
+//! `benches/peers/madsim-bugs` compiles this table and its programs for madsim too, so they use only what its layer offers.
 
 use super::{
     bookkeeper_unfenced_recovery_read, chitchat_dead_node_returns, etcd_old_leader_revokes, kafka_empty_replica_joins,

@@ -3,7 +3,7 @@
 mod counts;
 mod reduced;
 
-// The programs of `benches/peers` look for it at the root of their crate.
-#[path = "../../../../benches/peers/src/peer.rs"]
+// The programs of `benches/peers/model-checkers` look for it at the root of their crate.
+#[path = "../../../peers/model-checkers/src/peer.rs"]
 #[expect(unreachable_pub, reason = "shared with a crate that has other lints")]
 mod peer;

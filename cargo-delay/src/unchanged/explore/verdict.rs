@@ -20,7 +20,7 @@ use delay_formats::protocol::{Event, Verdict};
 use delay_sim::wire::{End, Fact, Settings};
 use std::{env, io, slice, time::UNIX_EPOCH};
 
-/// Internal, for `benches/simulator/strategies.py`: names of strategies, with commas. Each runs alone, in place of the search.
+/// Internal, for `benches/evaluation/strategies`: names of strategies, with commas. Each runs alone, in place of the search.
 const STRATEGIES_ENV: &str = "CARGO_DELAY_STRATEGIES";
 
 /// The Unix time at which the simulated clock starts: the next full hour. A certificate that was issued before the run is then

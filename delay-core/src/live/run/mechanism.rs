@@ -1,4 +1,4 @@
-//! Turns off a mechanism that only buys speed, to measure what it buys (`benches/states/main.rs`).
+//! Turns off a mechanism that only buys speed, to measure what it buys (`benches/micro/states/main.rs`).
 
 /// Whether `BENCH_WITHOUT` names it. No user's build reads that variable.
 #[cfg(feature = "test-hooks")]

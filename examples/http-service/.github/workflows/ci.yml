@@ -18,6 +18,6 @@ jobs:
       - run: sudo -u postgres psql -c "CREATE ROLE tickets LOGIN CREATEDB PASSWORD 'tickets'" -c "CREATE DATABASE tickets OWNER tickets"
       - run: cargo test --locked
       # Replace OWNER/delay with the repository that you take delay from.
-      - uses: OWNER/delay@v0.7.0
+      - uses: OWNER/delay@v0.8.0
         with:
           args: --locked --budget 5m --strict

@@ -1,6 +1,6 @@
 //! Clusters on which no parameter of a search is tuned. They show whether a gain on the scoreboard carries over.
 //!
-//! `benches/clusters` compiles this table and its programs for madsim too, so they use only what its layer offers.
+//! `benches/peers/madsim-bugs` compiles this table and its programs for madsim too, so they use only what its layer offers.
 
 mod ccf_brief_leader_rolls_back;
 mod cockroach_lease_outlives_liveness;

@@ -1,30 +1,30 @@
 //! The programs of the benches at a small size: under the default search, and as their bench searches them.
 
-#[path = "../../../../../benches/programs/budgets.rs"]
+#[path = "../../../../micro/programs/budgets.rs"]
 mod budgets;
-#[path = "../../../../../benches/states/identical_votes.rs"]
+#[path = "../../../../micro/states/identical_votes.rs"]
 mod identical_votes;
-#[path = "../../../../../benches/programs/live.rs"]
+#[path = "../../../../micro/programs/live.rs"]
 mod live;
-#[path = "../../../../../benches/states/locked.rs"]
+#[path = "../../../../micro/states/locked.rs"]
 mod locked;
-#[path = "../../../../../benches/states/lossy.rs"]
+#[path = "../../../../micro/states/lossy.rs"]
 mod lossy;
-#[path = "../../../../../benches/states/named_votes.rs"]
+#[path = "../../../../micro/states/named_votes.rs"]
 mod named_votes;
-#[path = "../../../../../benches/states/networked.rs"]
+#[path = "../../../../micro/states/networked.rs"]
 mod networked;
-#[path = "../../../../../benches/peers/src/peers/our_channels.rs"]
+#[path = "../../../../peers/model-checkers/src/peers/our_channels.rs"]
 #[expect(unreachable_pub, reason = "shared with a crate that has other lints")]
 mod our_channels;
-#[path = "../../../../../benches/peers/src/programs/mod.rs"]
+#[path = "../../../../peers/model-checkers/src/programs/mod.rs"]
 #[expect(unreachable_pub, reason = "shared with a crate that has other lints")]
 mod peers;
-#[path = "../../../../../benches/programs/reduction.rs"]
+#[path = "../../../../micro/programs/reduction.rs"]
 mod reduction;
-#[path = "../../../../../benches/programs/samples.rs"]
+#[path = "../../../../micro/programs/samples.rs"]
 mod samples;
-#[path = "../../../../../benches/programs/tasks.rs"]
+#[path = "../../../../micro/programs/tasks.rs"]
 mod tasks;
 
 use super::{Case, LARGE, SMALL, bugs::PLAIN};

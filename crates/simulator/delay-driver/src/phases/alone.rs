@@ -1,4 +1,4 @@
-//! Runs one strategy alone until a schedule fails, for `benches/simulator/strategies.py`. Nothing is minimised or claimed.
+//! Runs one strategy alone until a schedule fails, for `benches/evaluation/strategies`. Nothing is minimised or claimed.
 //!
 //! The phases that apply to the test take turns, with one schedule each. No clock ends the search.
 
