@@ -92,12 +92,11 @@ fn programs_behave_as_real_processes_and_their_bugs_are_found() {
 #[test]
 fn the_chapter_on_command_line_tools_quotes_what_its_tests_print() {
     let (chapter, project) = (include_str!("../../../../docs/guide/command-line-tools.md"), project("notes"));
-    let blocks = |heading| first_block(chapter.split_once(heading).unwrap().1, "text");
-    project.write("src/main.rs", blocks("# Command-line tools"));
-    project.write(
-        "tests/notes.rs",
-        &["## What an existing", "## Check", "## Race", "## Cut", "## Kill"].map(blocks).concat(),
-    );
+    let reference = include_str!("../../../../docs/reference/generated-races.md");
+    let block = |page: &'static str, heading: &str| first_block(page.split_once(heading).unwrap().1, "text");
+    let own_checks = ["### Check", "### Race", "### Cut", "### Kill"].map(|heading| block(reference, heading));
+    project.write("src/main.rs", block(chapter, "# Command-line tools"));
+    project.write("tests/notes.rs", &[block(chapter, "## What an existing"), &own_checks.concat()].concat());
     explore_in(&project, "--test notes --samples 200").ends_with(100).says(&quoted_output(chapter)).says_each(&[
         "missing: a sync of the file `notes`",
         "notes 2/main is killed by SIGKILL",
@@ -106,4 +105,11 @@ fn the_chapter_on_command_line_tools_quotes_what_its_tests_print() {
         "1 with a risk",
         "4 failed",
     ]);
+
+    assert!(chapter.contains("cargo delay pin target/delay/notes/notes__adds_a_note.trace"));
+    let trace = Project::trace("notes", "notes__adds_a_note");
+    project.delay(&["pin", trace.to_str().unwrap()]).ends_with(0);
+    explore_in(&project, "--test notes --samples 200 adds_a_note").ends_with(100).says(&["found by a pin"]);
+    project.write("src/main.rs", block(chapter, "## Fix the tool"));
+    explore_in(&project, "--test notes --samples 200 --deny commands adds_a_note").ends_with(0).says(&["1 passed"]);
 }
