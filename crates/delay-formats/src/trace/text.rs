@@ -373,11 +373,13 @@ mod tests {
     }
 
     #[test]
-    fn the_page_on_the_format_shows_a_trace_that_reads_and_prints_back() {
+    fn the_page_on_the_format_shows_traces_that_read_and_print_back() {
         let page = include_str!("../../../../docs/trace-format.md").replace("\r\n", "\n");
-        let (_, rest) = page.split_once("```text\ndelay trace").unwrap();
-        let example = format!("delay trace{}", rest.split_once("```").unwrap().0);
-        assert_eq!(print(&parse(&example).unwrap()), example);
+        assert!(page.contains(&format!("```text\ndelay trace {VERSION}\n")), "show the present version");
+        for rest in page.split("```text\n").skip(1) {
+            let (example, _) = rest.split_once("```").unwrap();
+            assert_eq!(print(&parse(example).unwrap()), example);
+        }
         for word in ["send", "op", "macro", "quiescent", "body", "allow", "deny", "fail", "pass"] {
             assert!(page.contains(&format!("`{word}`")), "docs/trace-format.md lacks `{word}`");
         }
