@@ -1,5 +1,5 @@
 //! Writes the results of a run for other programs, as JSON lines, JUnit XML or GitHub annotations. Start with `Export` in this file.
-//! `docs/guide/running-in-ci.md` describes the formats.
+//! `docs/reference/ci.md` describes the formats.
 //!
 //! Invariants: with `--message-format json`, standard output holds only JSON; without it, this module writes nothing there. No format
 //! shows a search that ran out of budget as a pass.

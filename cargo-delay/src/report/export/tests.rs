@@ -37,7 +37,7 @@ fn json_lines_look_like_this_and_are_documented() {
     lines.extend(tests.iter().zip(runs()).map(|(test, run)| json::test_finished(test, &run)));
     lines.push(json::run_finished(&summary));
     for key in lines.iter().flat_map(|line| line.as_object().unwrap().keys()) {
-        assert!(include_str!("../../../../docs/guide/running-in-ci.md").contains(&format!("`{key}`")), "{key}");
+        assert!(include_str!("../../../../docs/reference/ci.md").contains(&format!("`{key}`")), "{key}");
     }
     insta::assert_snapshot!("json", lines.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"));
 }

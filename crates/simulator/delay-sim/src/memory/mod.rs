@@ -1,4 +1,4 @@
-//! Checks unsafe code for uses of freed memory, data races and stale reads. `docs/guide/unsafe-code.md` describes these checks.
+//! Checks unsafe code for uses of freed memory, data races and stale reads. `docs/reference/simulator.md` describes these checks.
 //! Start with `model.rs`, which says what each access does to the state of the checks.
 //!
 //! Freed memory is poisoned in every execution that is not an incident. The other two checks need a build with hooks on plain accesses and
