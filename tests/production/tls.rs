@@ -374,11 +374,11 @@ async fn the_cluster_file_says_where_the_files_are() {
     assert_eq!(guard(b.recv()).await.message, "hello");
 }
 
-/// The commands of the guide's page, where there is OpenSSL.
+/// The commands of the reference, where there is OpenSSL.
 #[tokio::test]
 async fn certificates_made_as_the_guide_says_are_good() {
-    let guide = include_str!("../../docs/guide/deploy.md");
-    let mut blocks = guide.split("```sh\n").filter_map(|rest| rest.split("```").next());
+    let page = include_str!("../../docs/reference/production.md");
+    let mut blocks = page.split("```sh\n").filter_map(|rest| rest.split("```").next());
     let commands = blocks.find(|block| block.starts_with("openssl")).expect("the page has them");
     let has_openssl = Command::new("openssl").arg("version").output().is_ok();
     if !has_openssl {

@@ -1,4 +1,4 @@
-//! That the guide's list of differences is complete: every public item of tokio's `sync`, `task` and `time`, and of its
+//! That the reference's list of differences is complete: every public item of tokio's `sync`, `task` and `time`, and of its
 //! companions tokio-util and tokio-stream, is compiled here by tokio's name over ours, or named in that list.
 //!
 //! `items.txt` has the items of the versions in Cargo.lock. Made anew for other versions, by rustdoc:
@@ -38,16 +38,16 @@ fn listed(of: &str) -> (String, Vec<&'static str>) {
     (version.to_owned(), items.lines().filter(|line| !line.is_empty()).collect())
 }
 
-/// What the guide says is not there: the code spans in the first column of its table.
+/// What the reference says is not there: the code spans in the first column of its table.
 fn differences() -> Vec<String> {
-    let guide = include_str!("../../../../docs/guide/from-tokio.md");
-    let (_, rest) = guide.split_once("<!-- not there -->").expect("the list begins");
+    let page = include_str!("../../../../docs/reference/tokio.md");
+    let (_, rest) = page.split_once("<!-- not there -->").expect("the list begins");
     let (table, _) = rest.split_once("<!-- /not there -->").expect("the list ends");
     let first_columns = table.lines().filter_map(|line| line.strip_prefix("| ")?.split(" |").next());
     first_columns.flat_map(|column| column.split('`').skip(1).step_by(2).map(str::to_owned)).collect()
 }
 
-/// Whether a part of an item's path is what the guide names.
+/// Whether a part of an item's path is what the reference names.
 fn is_named(item: &str, name: &str) -> bool {
     format!("::{}::", item.replace(": ", "::")).contains(&format!("::{name}::"))
 }
@@ -76,12 +76,12 @@ fn every_item_of_tokio_is_there_or_said_not_to_be() {
                 (true, true) | (false, false) => {}
             }
         }
-        assert!(forgotten.is_empty(), "{name}: neither there nor in the guide's list: {forgotten:#?}");
-        assert!(both.is_empty(), "{name}: there, and the guide says it is not: {both:#?}");
+        assert!(forgotten.is_empty(), "{name}: neither there nor in the reference's list: {forgotten:#?}");
+        assert!(both.is_empty(), "{name}: there, and the reference says it is not: {both:#?}");
         let strange: Vec<_> = there.iter().filter(|item| !items.contains(item)).collect();
         assert!(strange.is_empty(), "{name}: compiled here, but not in the list: {strange:#?}");
     }
-    assert!(unused.is_empty(), "the guide says it is not there, and neither is it in tokio: {unused:?}");
+    assert!(unused.is_empty(), "the reference says it is not there, and neither is it in tokio: {unused:?}");
 }
 
 #[test]
