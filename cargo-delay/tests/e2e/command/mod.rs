@@ -1,6 +1,7 @@
 //! The command itself: its subcommands, its output, and how it starts and stops tests.
 
 mod cargo_config;
+mod explorer;
 mod exports;
 mod guide;
 mod interrupts;
