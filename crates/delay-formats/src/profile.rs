@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_guide_has_these_lines() {
-        assert!(include_str!("../../../docs/guide/first-test.md").replace("\r\n", "\n").contains(&lines(&ENGINE)));
+    fn the_book_has_these_lines() {
+        assert!(include_str!("../../../docs/reference/builds.md").replace("\r\n", "\n").contains(&lines(&ENGINE)));
     }
 }
