@@ -7,7 +7,7 @@ use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_m
 use delay::{Checker, Execution, Granularity, Report};
 use std::time::Duration;
 
-#[path = "peers/src/programs/voting.rs"]
+#[path = "../peers/model-checkers/src/programs/voting.rs"]
 mod voting;
 
 fn search(execution: Execution, participants: usize) -> Report {

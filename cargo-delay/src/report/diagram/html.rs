@@ -5,7 +5,7 @@
 
 use super::{Diagram, Kind, Row, messages::Message};
 use delay_formats::event::Verb;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use std::time::Duration;
 
 /// In pixels: a row, the column of step numbers, and what the lanes share unless they are very few or very many.
@@ -28,7 +28,7 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
                 meta name="viewport" content="width=device-width";
                 meta http-equiv="Content-Security-Policy" content=(POLICY);
                 title { (diagram.test) }
-                style { (PreEscaped(include_str!("page.css"))) }
+                style { (Html::from_already_escaped_const(include_str!("page.css"))) }
             }
             body class=[diagram.is_unchanged.then_some("unchanged")] {
                 svg width="0" height="0" aria-hidden="true" {
@@ -50,7 +50,7 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
                     }
                 }
                 @if diagram.is_unchanged { (source_panel(diagram)) } @else { (panel(diagram)) }
-                script { (PreEscaped(include_str!("page.js"))) }
+                script { (Html::from_already_escaped_const(include_str!("page.js"))) }
             }
         }
     };
@@ -58,7 +58,7 @@ pub(crate) fn draw(diagram: &Diagram) -> String {
 }
 
 /// The lanes and the `rows` of one execution.
-fn picture(diagram: &Diagram, heading: Option<&str>, rows: &[Row], messages: &[Message]) -> Markup {
+fn picture(diagram: &Diagram, heading: Option<&str>, rows: &[Row], messages: &[Message]) -> Html {
     let (lanes, width, height) = (&diagram.lanes, width(diagram), rows.len() * ROW_HEIGHT);
     let is_timed = rows.iter().any(|row| row.now > 0);
     html! {
@@ -99,7 +99,7 @@ fn picture(diagram: &Diagram, heading: Option<&str>, rows: &[Row], messages: &[M
 }
 
 /// The panel of an unchanged test. The script fills it for the row that is selected or under the pointer.
-fn source_panel(diagram: &Diagram) -> Markup {
+fn source_panel(diagram: &Diagram) -> Html {
     html! {
         aside {
             p.keys {
@@ -115,7 +115,7 @@ fn source_panel(diagram: &Diagram) -> Markup {
 }
 
 /// The script fills it for the selected row.
-fn panel(diagram: &Diagram) -> Markup {
+fn panel(diagram: &Diagram) -> Html {
     html! {
         aside {
             h2 #step {}
@@ -167,7 +167,7 @@ fn lifeline(diagram: &Diagram, rows: &[Row], lane: usize) -> String {
     parts.concat()
 }
 
-fn arrow(diagram: &Diagram, message: &Message) -> Markup {
+fn arrow(diagram: &Diagram, message: &Message) -> Html {
     let Message { value, mailbox, sent, since, ended, is_guess } = message;
     let point = |at: usize| (x(diagram, diagram.rows[at].lane.unwrap_or(0)), y(at));
     let (x0, y0) = point(*sent);
@@ -184,7 +184,7 @@ fn arrow(diagram: &Diagram, message: &Message) -> Markup {
     }
 }
 
-fn mark(row: &Row, x: usize, y: usize) -> Markup {
+fn mark(row: &Row, x: usize, y: usize) -> Html {
     html! {
         @if row.kind == Kind::Fault && row.action.verb != Verb::Restarts {
             path.cross.fault d={ "M" (x - 5) " " (y - 5) "l10 10m0 -10l-10 10" } {}
