@@ -19,7 +19,7 @@ use crate::cli::{attach::AttachArgs, cargo::CargoArgs};
 use anstyle::{AnsiColor, Effects};
 use clap::{Arg, ArgAction, Args, Parser, ValueEnum, builder::Styles};
 use delay_formats::settings_file::filterset::Filterset;
-pub(crate) use search::{SearchArgs, parse_size};
+pub(crate) use search::{ResearchArgs, SearchArgs, parse_size};
 use std::path::PathBuf;
 pub(crate) use unchanged::{Flavor, RiskName, ServerArgs, Time, UnchangedArgs};
 
@@ -33,22 +33,28 @@ const STYLES: Styles = Styles::styled()
 const STRICT: &str = "Also fail the run on RISK, OPEN and stale pins. Use this in CI";
 
 /// The arguments that `cargo delay test -h` shows, by the names of their fields. `--help` shows all.
-const EVERYDAY: [&str; 14] = [
+const EVERYDAY: [&str; 12] = [
     "filters",
     "filtersets",
     "all_tests",
     "strict",
-    "accept_risks",
-    "race_requests",
-    "addresses",
-    "faults",
     "budget",
-    "jobs",
+    "seed",
+    "accept_risks",
     "no_fail_fast",
-    "junit",
     "packages",
     "workspace",
+    "test",
+    "features",
 ];
+
+const TEST_EXAMPLES: &str = "\
+Examples:
+  cargo delay test                                   Explore the tests of this package
+  cargo delay test checkout --budget 1m              Search the matching tests for a minute each
+  cargo delay test --workspace --all-tests --strict  Run in CI
+
+`cargo delay test --help` shows all options.";
 
 fn hide_unless_everyday(argument: Arg) -> Arg {
     let is_everyday = EVERYDAY.contains(&argument.get_id().as_str());
@@ -94,7 +100,7 @@ pub(crate) enum Subcommand {
     List(ListArgs),
     /// Build the tests, and run each one under many schedules in a process of its own.
     #[command(visible_alias = "t", visible_alias = "run", mut_args(hide_unless_everyday))]
-    #[command(after_help = "`cargo delay test --help` shows all options.", after_long_help = "")]
+    #[command(after_help = TEST_EXAMPLES, after_long_help = "")]
     Test(Box<TestArgs>),
     /// Combine the reports of a run that was divided with --shard or --partition.
     ///
@@ -257,6 +263,8 @@ pub(crate) struct TestArgs {
     pub(crate) export: ExportArgs,
     #[command(flatten)]
     pub(crate) cargo: CargoArgs,
+    #[command(flatten)]
+    pub(crate) research: ResearchArgs,
 }
 
 /// `cargo delay merge`.

@@ -146,7 +146,9 @@ fn commands(delay: &Command) -> String {
             parts.push(format!(" It shares {} with `test`.", names(shared)));
         }
         parts.push("\n".to_owned());
-        own.sort_by_key(|flag| heading(flag).is_some());
+        // As in the help, a heading stands where its first flag is declared.
+        let headings: Vec<_> = [None].into_iter().chain(own.iter().map(|flag| heading(flag))).collect();
+        own.sort_by_key(|flag| headings.iter().position(|it| *it == heading(flag)));
         for group in own.chunk_by(|one, next| heading(one) == heading(next)) {
             parts.extend(heading(group[0]).map(|heading| format!("\n#### {heading}\n")));
             parts.push(format!("\n{}", tables.table(group.iter().copied())));

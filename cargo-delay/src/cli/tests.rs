@@ -51,6 +51,14 @@ fn the_short_help_has_only_the_everyday_options() {
 }
 
 #[test]
+fn the_long_help_lists_the_risks_once_and_ends_with_research() {
+    let help = help_of(&["test"]);
+    assert_eq!(help.matches("- short-io:").count(), 1);
+    let last_heading = help.lines().rfind(|line| line.starts_with(char::is_alphabetic));
+    assert_eq!(last_heading, Some("Options for research:"));
+}
+
+#[test]
 fn overrides_reach_the_request() {
     let line = "--explorer rr --mode ses+ss --reduction dpor --max-delays 2 --seed 7 --budget 5m --samples 9 --max-states 8 --max-cache 2GiB --max-memory 3GiB --fingerprints 128 --max-steps 6 -j 4 --shard 2/4 --checkpoint /c --checkpoint-every 2s --resume --inconclusive deny";
     let words: Vec<&str> = line.split(' ').collect();
@@ -78,8 +86,9 @@ fn overrides_reach_the_request() {
         faults: [].into(),
         accepted_findings: Vec::new(),
     };
-    assert_eq!(test_args(&words).search.overrides(), expected);
-    assert_eq!(test_args(&[]).search.overrides(), Overrides::default());
+    let overrides = |test: TestArgs| test.search.overrides(&test.research);
+    assert_eq!(overrides(test_args(&words)), expected);
+    assert_eq!(overrides(test_args(&[])), Overrides::default());
 }
 
 #[test]

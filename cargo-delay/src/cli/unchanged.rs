@@ -19,10 +19,12 @@ pub(crate) struct UnchangedArgs {
     /// Fail the run on these kinds of RISK. --strict fails it on all kinds.
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     pub(crate) deny: Vec<RiskName>,
-    /// Do not search for these kinds of RISK, even if they are denied.
-    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
+    /// Do not search for these kinds of RISK, even if they are denied. The kinds are those of --deny.
+    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',', hide_possible_values = true)]
     pub(crate) without: Vec<RiskName>,
-    /// Accept the risks that this run finds, in .config/delay.toml. That also hides new bugs of the same kind that fail the same assertion.
+    /// Accept each RISK that this run finds, by adding it to .config/delay.toml.
+    ///
+    /// An accepted risk also hides new bugs of the same kind that fail the same assertion.
     #[arg(long)]
     pub(crate) accept_risks: bool,
     /// Go on searching a test after a failure, and report each distinct failure once.

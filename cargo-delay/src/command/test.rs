@@ -108,12 +108,17 @@ pub(crate) fn test(mut arguments: TestArgs, output: &OutputArgs) -> Result<Code,
 }
 
 /// The settings of the flags, and then those of the `DELAY_*` variables.
-fn settings(TestArgs { search, unchanged, .. }: &TestArgs, workspace: &Workspace) -> Result<Overrides, Error> {
+fn settings(
+    TestArgs { search, unchanged, research, .. }: &TestArgs,
+    workspace: &Workspace,
+) -> Result<Overrides, Error> {
     // An invalid variable is an error only for the tests that use it, and those tests report it.
     let variable =
         |name: &str| workspace.config.variable(name)?.into_string().ok().filter(|text| Overrides::is_valid(name, text));
     let faults = unchanged.faults.iter().filter_map(|it| Some((it.model?.name().to_owned(), it.most))).collect();
-    Overrides { faults, ..search.overrides() }.or_variables(variable).map_err(|error| Error::Usage(error.to_string()))
+    Overrides { faults, ..search.overrides(research) }
+        .or_variables(variable)
+        .map_err(|error| Error::Usage(error.to_string()))
 }
 
 /// Refuses the options that no test of the run would heed.

@@ -170,7 +170,7 @@ impl UnchangedArgs {
 
     /// Refuses the options of delay tests in a run with only unchanged tests, which would ignore them.
     pub(crate) fn refuse_exhaustive_options(
-        TestArgs { search, runner, unchanged, .. }: &TestArgs,
+        TestArgs { search, runner, unchanged, research, .. }: &TestArgs,
     ) -> Result<(), Error> {
         let options = [
             ("--mode", search.mode.is_some_and(|mode| mode != Algorithm::Ss)),
@@ -178,7 +178,7 @@ impl UnchangedArgs {
             ("--reduction", search.reduction.is_some()),
             ("--max-states", search.max_states.is_some()),
             ("--max-cache", search.max_cache.is_some()),
-            ("--fingerprints", search.fingerprints.is_some()),
+            ("--fingerprints", research.fingerprints.is_some()),
             ("--checkpoint", search.checkpoint.is_some()),
             ("--reach", runner.reach),
             ("a fault of the kind restart, reorder or delay", unchanged.faults.iter().any(|it| it.unchanged.is_none())),
