@@ -45,14 +45,13 @@ pub enum Event {
 
 /// A delaying explorer.
 ///
-/// Soundness, which [`crate::soundness::check`] tests: [`Explorer::next`] is an enabled process whenever there is one,
-/// and calling [`Explorer::delay`] again and again brings up every enabled process, each once before the first repeats.
+/// A *process* is a task or a thread, and it is *enabled* while it can run. An explorer has to follow two rules, which
+/// [`check_soundness`](crate::soundness::check) tests. [`Explorer::next`] returns an enabled process whenever there is one.
+/// Repeated calls of [`Explorer::delay`] bring up every enabled process, each once before the first comes up again.
 ///
 /// ```
-/// use delay_core::{
-///     explorer::{Event, Explorer},
-///     ids::Process,
-/// };
+/// # mod delay { pub mod explorer { pub use delay_core::{explorer::*, ids::Process}; } }
+/// use delay::explorer::{Event, Explorer, Process};
 ///
 /// /// Always the enabled process that was spawned last.
 /// #[derive(Clone, Hash, Debug, Default)]
@@ -80,8 +79,8 @@ pub enum Event {
 /// }
 /// ```
 pub trait Explorer: Clone + Hash + Send + Sync + 'static {
-    /// Whether it wants to be told of [`Event::Sent`]. One that does nothing with it can say so: then executions need not write it down with every
-    /// message. A search may tell it all the same. [`crate::soundness::check`] tests that too.
+    /// Whether the explorer uses [`Event::Sent`]. With `false`, executions are faster because they need not record that event. The
+    /// explorer may still receive it and has to ignore it, which [`check_soundness`](crate::soundness::check) tests.
     const HEARS_SENT: bool = true;
 
     /// A process was created. It is told as enabled by [`Explorer::step`] once it can run.
@@ -94,8 +93,8 @@ pub trait Explorer: Clone + Hash + Send + Sync + 'static {
     fn next(&self) -> Process;
     /// Turns to another enabled process, at the cost of one delay.
     fn delay(&mut self);
-    /// The environment that moves before every process, if it has a move: [`Process::FAULTS`] or [`Process::CLOCK`]. None
-    /// ranks both after all processes.
+    /// Return [`Process::FAULTS`] to inject a fault before any process runs, or [`Process::CLOCK`] to fire a timer first. With
+    /// `None`, faults and timers come after all enabled processes.
     fn environment(&self) -> Option<Process> {
         None
     }

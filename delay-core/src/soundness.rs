@@ -42,7 +42,9 @@ const EVENTS: u64 = 60;
 /// A history after which it is not sound.
 ///
 /// ```
-/// # use delay_core::{explorer::{Event, Explorer}, ids::Process, soundness};
+/// # mod delay { pub mod explorer { pub use delay_core::{explorer::*, ids::Process, soundness::check as check_soundness}; } }
+/// use delay::explorer::{Event, Explorer, Process, check_soundness};
+///
 /// #[derive(Clone, Hash)]
 /// struct OnlyTheFirst(Vec<Process>);
 /// impl Explorer for OnlyTheFirst {
@@ -58,7 +60,7 @@ const EVENTS: u64 = 60;
 ///     }
 ///     fn delay(&mut self) {} // forgets to turn to another process
 /// }
-/// assert!(soundness::check(|| OnlyTheFirst(Vec::new())).is_err());
+/// assert!(check_soundness(|| OnlyTheFirst(Vec::new())).is_err());
 /// ```
 pub fn check<E: Explorer>(make: impl Fn() -> E) -> Result<(), Unsound> {
     for history in 0..HISTORIES {

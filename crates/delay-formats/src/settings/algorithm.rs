@@ -8,7 +8,8 @@ use std::str::FromStr;
 /// `delay::Mode` and `delay::Algorithm` are two names for this type.
 ///
 /// ```
-/// use delay_formats::settings::Algorithm;
+/// # use delay_formats::settings as delay;
+/// use delay::Algorithm;
 ///
 /// assert_eq!("pct-5000".parse(), Ok(Algorithm::Pct5000));
 /// ```

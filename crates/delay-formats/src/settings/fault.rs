@@ -65,7 +65,8 @@ impl Kind {
 /// How many faults of each kind may happen: each kind has a budget of its own.
 ///
 /// ```
-/// use delay_formats::settings::fault::Faults;
+/// # use delay_formats::settings::fault as delay;
+/// use delay::Faults;
 /// const LOSSY: Faults = Faults::NONE.drop(2).duplicate(1);
 /// assert_ne!(LOSSY, Faults::NONE);
 /// ```

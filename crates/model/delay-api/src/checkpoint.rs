@@ -17,7 +17,7 @@ use std::hash::{Hash, Hasher};
 /// kept. What it waits for is part of its state too, and nothing here names it.
 ///
 /// ```
-/// # use delay_api::{checkpoint::checkpoint, sync::mpsc};
+/// use delay::{checkpoint, sync::mpsc};
 /// async fn counter(mut requests: mpsc::Receiver<u64>) {
 ///     let mut total = 0;
 ///     loop {
@@ -37,7 +37,7 @@ pub fn checkpoint<S: Hash + ?Sized>(state: &S) {
 /// As [`checkpoint`], for state that is not `Hash`: the closure writes down what matters.
 ///
 /// ```
-/// # use delay_api::checkpoint::checkpoint_with;
+/// use delay::checkpoint_with;
 /// fn turn(temperature: f64) {
 ///     checkpoint_with(|hasher| hasher.write_u64(temperature.to_bits()));
 /// }

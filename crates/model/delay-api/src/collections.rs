@@ -5,7 +5,7 @@
 //! make them slow.
 //!
 //! ```
-//! use delay_api::collections::HashMap;
+//! use delay::collections::HashMap;
 //! let mut votes = HashMap::default();
 //! votes.insert("p1", true);
 //! assert_eq!(votes.len(), 1);

@@ -59,7 +59,7 @@ impl<M> Source for Endpoint<M> {
 /// An inbox hashes as its deferred messages: `checkpoint(&(&state, &inbox))`.
 ///
 /// ```
-/// use delay_api::{inbox::Inbox, sync::mpsc};
+/// use delay::{inbox::Inbox, sync::mpsc};
 /// let (_to_server, requests) = mpsc::unbounded_channel::<u32>();
 /// let inbox = Inbox::new(requests);
 /// assert_eq!(inbox.deferred().count(), 0);

@@ -28,7 +28,7 @@ use std::{any::type_name, borrow::Cow, fmt, hash::Hash};
 /// Outside a controlled execution it does nothing.
 ///
 /// ```
-/// use delay_api::invariant::{invariant, observe};
+/// use delay::invariant::{invariant, observe};
 /// async fn test_body() {
 ///     invariant("one leader", |seen| {
 ///         let leaders: Vec<_> =

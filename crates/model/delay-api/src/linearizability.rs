@@ -60,7 +60,7 @@ impl<S: Sequential> fmt::Debug for Event<S> {
 /// A client has one call at a time. One that gives a call up, after a timeout say, says so by [`abandon`].
 ///
 /// ```
-/// use delay_api::linearizability::{Register, RegisterOp, Returned, invoke, ret};
+/// use delay::linearizability::{Register, RegisterOp, Returned, invoke, ret};
 /// invoke::<Register<u32>>("ada", RegisterOp::Read);
 /// ret::<Register<u32>>("ada", Returned::Value(0));
 /// ```
@@ -119,7 +119,7 @@ pub fn abandon<S: Sequential>(client: impl fmt::Display) {
 /// # Example
 ///
 /// ```
-/// use delay_api::{
+/// use delay::{
 ///     linearizability::{Linearizable, Register},
 ///     monitor,
 /// };

@@ -17,7 +17,7 @@ use std::{fmt, hash::Hash};
 /// from different origins lead to the same state, so that far more states merge.
 ///
 /// ```
-/// use delay_api::payload::Payload;
+/// use delay::Payload;
 /// let _ = Payload::<std::rc::Rc<u8>>::opaque();
 /// let _ = Payload::<u64>::visible();
 /// ```

@@ -15,7 +15,7 @@ use std::{
 ///
 /// ```
 /// use rand::RngExt;
-/// let mut rng = delay_api::random::rng();
+/// let mut rng = delay::rng();
 /// let jitter = rng.random_range(0..50);
 /// assert!(jitter < 50);
 /// ```

@@ -17,7 +17,7 @@ pub fn polls_in_order() -> bool {
 /// comes before those after it.
 ///
 /// ```
-/// # use delay_api::{select, sync::mpsc};
+/// use delay::{select, sync::mpsc};
 /// async fn either(one: &mut mpsc::Receiver<u32>, other: &mut mpsc::Receiver<u32>) -> Option<u32> {
 ///     select! {
 ///         number = one.recv() => number,

@@ -25,7 +25,7 @@ pub use tokio::__delay::call;
 /// A few lines on the way to a rare situation can therefore uncover a bug that the search would otherwise miss.
 ///
 /// ```
-/// # use delay_api::sometimes::sometimes;
+/// use delay::sometimes;
 /// fn on_vote(term: u64, current_term: u64) {
 ///     sometimes!(term < current_term, "a vote arrives after its election");
 /// }

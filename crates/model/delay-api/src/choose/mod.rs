@@ -30,7 +30,7 @@ use std::{
 /// If `outcomes` is 0 or above [`limits::ALTERNATIVES_MAX`].
 ///
 /// ```
-/// # use delay_api::choose::choose;
+/// use delay::choose;
 /// async fn body() {
 ///     let lost = choose(3).await;
 ///     assert!(lost < 3);
@@ -49,7 +49,7 @@ pub fn choose(outcomes: usize) -> Choose {
 /// As [`choose`].
 ///
 /// ```
-/// # use delay_api::choose::fair_choose;
+/// use delay::fair_choose;
 /// async fn backoff() -> usize {
 ///     fair_choose(4).await
 /// }
@@ -87,7 +87,7 @@ pub fn flip() -> Flip {
 /// - `fair_flip()` and `fair_choose(n)` produce each of their outcomes.
 ///
 /// ```
-/// # use delay_api::choose::fair_flip;
+/// use delay::fair_flip;
 /// async fn send_until_it_gets_through() {
 ///     while fair_flip().await {}
 /// }

@@ -23,7 +23,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// What a monitor says is wrong.
+/// A violation that a monitor has reported in production.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Objection {
@@ -31,7 +31,7 @@ pub struct Objection {
     pub monitor: String,
     /// What is wrong.
     pub what: String,
-    /// The event it objects to, and where it was announced; none if something did not happen that should have.
+    /// The event that caused the violation, and where it was announced. This is `None` if an expected event did not happen.
     pub event: Option<(String, &'static Location<'static>)>,
 }
 
@@ -46,16 +46,16 @@ impl fmt::Display for Objection {
     }
 }
 
-/// What to do when a monitor of a [`Watch`] objects.
+/// What to do when a monitor of a [`Watch`] reports a violation.
 #[derive(Clone)]
 #[non_exhaustive]
 pub enum OnViolation {
-    /// A `tracing` event at error level.
+    /// Logs the violation as a `tracing` event at the error level.
     Log,
-    /// The task that announced the event panics. One that is hot for too long is logged, as there is no such task; one that is hot at
-    /// the end makes the end panic. One that [cannot decide](super::Monitor::is_inconclusive) is logged.
+    /// Panics in the task that announced the event. If a monitor is still hot when the watch ends, the code that ends the watch
+    /// panics. A monitor that stays hot for too long, or that [cannot decide](super::Monitor::is_inconclusive), is only logged.
     Panic,
-    /// This is called, on the thread that announced the event.
+    /// Calls this function on the thread that announced the event.
     Call(Arc<dyn Fn(&Objection) + Send + Sync>),
 }
 
@@ -95,10 +95,10 @@ impl fmt::Debug for OnViolation {
     }
 }
 
-/// Monitors that are to watch this process: the same as in tests, on what production announces.
+/// Runs the monitors of your tests in production, on the events that this process announces.
 ///
 /// ```
-/// # use delay_api::{monitor::{Monitor, OnViolation, Watch, announce, register}};
+/// use delay::{monitor::{Monitor, OnViolation, Watch, announce, register}};
 /// # #[derive(Debug)] enum Said { Asked, Answered }
 /// # #[derive(Hash, Default)] struct Answers { owed: u32 }
 /// # impl Monitor for Answers {
@@ -134,15 +134,16 @@ impl Watch {
         Self { on_violation, hot_max: None }
     }
 
-    /// A monitor that is hot for longer than this without a break is an objection too. It goes on listening. Costs a thread.
+    /// Also reports a monitor that stays hot for longer than this. The monitor keeps receiving events afterwards. The watch starts a
+    /// thread to measure the time.
     #[must_use]
     pub fn hot_for(mut self, most: Duration) -> Self {
         self.hot_max = Some(most);
         self
     }
 
-    /// Installs the monitors that `specification` [registers](super::register), whatever it returns, until the end of what is returned. Any number of watches
-    /// can be installed; each hears what the whole process announces.
+    /// Installs the monitors that `specification` [registers](super::register). They stay installed until you drop or finish the
+    /// returned value. You can install several watches, and each receives the events of the whole process.
     ///
     /// # Panics
     /// If no monitor is registered, or inside a test, where monitors are registered in the test body.
@@ -182,10 +183,10 @@ pub struct Installed {
 }
 
 impl Installed {
-    /// Ends the watch: everything its monitors have objected to (the first 1,000), and those that are hot now.
+    /// Ends the watch. Returns the first 1,000 violations, and one more for each monitor that is still hot.
     ///
     /// # Panics
-    /// With [`OnViolation::Panic`], if one is hot.
+    /// With [`OnViolation::Panic`], if a monitor is still hot.
     #[track_caller]
     pub fn finish(mut self) -> Vec<Objection> {
         let (objections, panics) = self.end();

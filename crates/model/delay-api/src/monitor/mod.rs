@@ -87,7 +87,7 @@ pub(crate) fn collect<R>(specification: impl FnOnce() -> R) -> Monitors {
 /// Under `cargo delay test` and nextest, the schedule in a report shows what [`on`](Self::on) prints, below the announcement.
 ///
 /// ```
-/// # use delay_api::{monitor::{Monitor, register}};
+/// use delay::monitor::{Monitor, register};
 /// /// Every request is answered.
 /// #[derive(Hash, Default)]
 /// struct Answered {
@@ -183,7 +183,7 @@ impl<M: Monitor> Monitoring<M> {
     /// Lets the monitor listen to events of another type too: each is converted to [`Monitor::Event`].
     ///
     /// ```
-    /// # use delay_api::{monitor::{Monitor, register}};
+    /// use delay::{monitor::{Monitor, register}};
     /// # #[derive(Clone, Debug)] struct Sent(u32);
     /// # #[derive(Clone, Debug)] struct Received(u32);
     /// #[derive(Debug)]

@@ -13,7 +13,7 @@ type Predicate<M> = dyn Fn(Address, Address, &M) -> bool + Send + Sync;
 /// `Link::any()` without faults lets all other messages arrive.
 ///
 /// ```
-/// use delay_api::net::{Delivery, Faults, Link, Network};
+/// use delay::net::{Delivery, Faults, Link, Network};
 ///
 /// let votes = Link::to("coordinator")
 ///     .when(|_, _, message: &&str| *message == "yes")
@@ -118,7 +118,7 @@ impl<M> Link<M> {
     /// Loses the first matching message of every execution. See [scripts](Self#scripts).
     ///
     /// ```
-    /// use delay_api::net::{Delivery, Link, Network};
+    /// use delay::net::{Delivery, Link, Network};
     ///
     /// let commit = Link::to("replica").when(|_, _, message: &&str| *message == "commit");
     /// let net = Network::builder(Delivery::PerSender).link(commit.drop_once()).build();
@@ -136,7 +136,7 @@ impl<M> Link<M> {
     /// Holds the first matching message of every execution back until `condition` completes. See [scripts](Self#scripts).
     ///
     /// ```
-    /// use delay_api::{
+    /// use delay::{
     ///     net::{Delivery, Link, Network},
     ///     sync::watch,
     /// };

@@ -120,7 +120,10 @@ struct Inner<M> {
 /// A network over which messages of type `M` are sent.
 ///
 /// ```
-/// # use delay_api::{net::{Delivery, Network}, task};
+/// use delay::{
+///     net::{Delivery, Network},
+///     task,
+/// };
 /// async fn body() {
 ///     let net = Network::<&str>::new(Delivery::Unordered);
 ///     let mut coordinator = net.endpoint("coordinator");

@@ -15,7 +15,7 @@ use tokio::{
 /// `tokio_util::io`). A stream is reliable and in order, and ends for good.
 ///
 /// ```
-/// use delay_api::net::transport::{Caller, Tcp, Transport};
+/// use delay::net::transport::{Caller, Tcp, Transport};
 /// use std::io;
 /// use tokio::net::TcpStream;
 ///
@@ -39,7 +39,7 @@ use tokio::{
 /// One over an encrypted protocol does its handshake where it cannot hold up others, and says what came of it:
 ///
 /// ```
-/// # use delay_api::{net::{transport::{Caller, Identity, Tcp, Transport}}};
+/// use delay::net::transport::{Caller, Identity, Tcp, Transport};
 /// # use std::io;
 /// # use tokio::{io::AsyncReadExt, net::{TcpListener, TcpStream}};
 /// /// Stands for a handshake that takes a while.

@@ -43,7 +43,10 @@ type Pending = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 /// all and completes when they are gone; what is in the middle of a poll on another thread runs on to its next `await`.
 ///
 /// ```
-/// # use delay_api::{net::{Delivery, Network}, node::Node};
+/// use delay::{
+///     net::{Delivery, Network},
+///     node::Node,
+/// };
 /// async fn body() {
 ///     let net = Network::<u32>::new(Delivery::Fifo);
 ///     let network = net.clone();
@@ -75,7 +78,10 @@ type Pending = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 /// | [`hold_messages_to`](Self::hold_messages_to) | Those from this node to the other wait, in order. | [`release_messages_to`](Self::release_messages_to) |
 ///
 /// ```
-/// # use delay_api::{node::Node, time::{Duration, sleep}};
+/// use delay::{
+///     node::Node,
+///     time::{Duration, sleep},
+/// };
 /// async fn lose_the_leader_for_a_while(leader: &Node) {
 ///     leader.isolate().await;
 ///     sleep(Duration::from_secs(10)).await;

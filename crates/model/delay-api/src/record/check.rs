@@ -138,7 +138,7 @@ pub enum Verdict {
 /// Checks the recordings of one run, merged by their clocks.
 ///
 /// ```no_run
-/// # use delay_api::{record::{self, Extent, Observer}};
+/// use delay::record::{self, Extent, Observer};
 /// # fn observer() -> Observer { unimplemented!() }
 /// let checked = record::check(["alpha.jsonl", "beta.jsonl"], observer(), Extent::Whole)
 ///     .expect("they can be read");

@@ -80,7 +80,7 @@ pub use vocabulary::{Received, Sent, Vocabulary};
 /// An event that JSON cannot hold, such as a map whose keys are structs, is left out with a note.
 ///
 /// ```
-/// use delay_api::{
+/// use delay::{
 ///     monitor::announce,
 ///     record::{self, Vocabulary},
 /// };

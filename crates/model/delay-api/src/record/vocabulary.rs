@@ -52,7 +52,7 @@ impl<M: fmt::Debug> fmt::Debug for Received<M> {
 /// and those who check.
 ///
 /// ```
-/// use delay_api::record::Vocabulary;
+/// use delay::record::Vocabulary;
 /// use serde::{Deserialize, Serialize};
 ///
 /// #[derive(Serialize, Deserialize, Debug)]

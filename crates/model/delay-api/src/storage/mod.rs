@@ -69,7 +69,7 @@ fn opened_as_another(name: &str) -> ! {
 /// A cell: holds the value written last.
 ///
 /// ```
-/// # use delay_api::storage::Cell;
+/// use delay::storage::Cell;
 /// async fn vote(term: u64) -> bool {
 ///     let voted = Cell::<u64>::open("voted");
 ///     if voted.read().await >= Some(term) {
@@ -134,7 +134,7 @@ impl<T: Stored> Cell<T> {
 /// A log: holds all values that were appended.
 ///
 /// ```
-/// # use delay_api::storage::Log;
+/// use delay::storage::Log;
 /// async fn recover() -> Vec<String> {
 ///     let log = Log::<String>::open("updates");
 ///     log.append("x = 1".to_owned()).await;

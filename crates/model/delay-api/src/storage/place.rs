@@ -101,7 +101,7 @@ impl error::Error for KeepError {
 /// written to.
 ///
 /// ```no_run
-/// # use delay_api::{storage::{KeepError, keep_in}};
+/// use delay::storage::{KeepError, keep_in};
 /// fn main() -> Result<(), KeepError> {
 ///     keep_in("/var/lib/voter")
 ///     // And then a runtime, and the same code as in a test.

@@ -16,10 +16,10 @@ use tokio::sync as theirs;
 /// Lets a number of tasks go on together.
 ///
 /// ```
-/// # use delay_api::sync::Barrier;
+/// use delay::sync::Barrier;
 /// async fn body() {
 ///     let barrier = Barrier::new(2);
-///     let (one, other) = delay_api::join!(barrier.wait(), barrier.wait());
+///     let (one, other) = delay::join!(barrier.wait(), barrier.wait());
 ///     // The last to arrive is the leader.
 ///     assert_ne!(one.is_leader(), other.is_leader());
 /// }

@@ -22,7 +22,7 @@ pub use tokio::sync::TryLockError;
 /// A value for one task at a time.
 ///
 /// ```
-/// # use delay_api::sync::Mutex;
+/// use delay::sync::Mutex;
 /// async fn body() {
 ///     let mutex = Mutex::new(1);
 ///     *mutex.lock().await += 1;

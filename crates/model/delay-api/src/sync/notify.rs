@@ -21,7 +21,7 @@ use tokio::sync::{self as theirs, futures as their_futures};
 /// Notifies tasks that wait.
 ///
 /// ```
-/// # use delay_api::sync::Notify;
+/// use delay::sync::Notify;
 /// async fn body() {
 ///     let notify = Notify::new();
 ///     notify.notify_one();

@@ -19,7 +19,7 @@ pub use tokio::sync::SetError;
 /// A value that is computed once, by the first task that asks for it.
 ///
 /// ```
-/// # use delay_api::sync::OnceCell;
+/// use delay::sync::OnceCell;
 /// async fn body() {
 ///     let cell = OnceCell::new();
 ///     assert_eq!(*cell.get_or_init(|| async { 1 }).await, 1);

@@ -66,7 +66,7 @@ use error::{RecvError, TryRecvError};
 /// A channel for one value, opaque to the engine.
 ///
 /// ```
-/// # use delay_api::{sync::oneshot, task};
+/// use delay::{sync::oneshot, task};
 /// async fn body() {
 ///     let (reply, answer) = oneshot::channel();
 ///     task::spawn(async move { reply.send(42).expect("somebody waits for it") });

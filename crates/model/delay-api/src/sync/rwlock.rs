@@ -24,7 +24,7 @@ const READERS_MAX: u32 = u32::MAX >> 3;
 /// A value for many readers or one writer.
 ///
 /// ```
-/// # use delay_api::sync::RwLock;
+/// use delay::sync::RwLock;
 /// async fn body() {
 ///     let lock = RwLock::new(1);
 ///     *lock.write().await += 1;

@@ -25,7 +25,7 @@ impl std::error::Error for AcquireError {}
 /// Permits for whoever acquires them, in order.
 ///
 /// ```
-/// # use delay_api::sync::Semaphore;
+/// use delay::sync::Semaphore;
 /// async fn body() {
 ///     let semaphore = Semaphore::new(2);
 ///     let permit = semaphore.acquire().await.expect("it is not closed");

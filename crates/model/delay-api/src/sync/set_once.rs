@@ -25,7 +25,7 @@ pub use tokio::sync::SetOnceError;
 /// A value that is set once and waited for.
 ///
 /// ```
-/// # use delay_api::sync::SetOnce;
+/// use delay::sync::SetOnce;
 /// async fn body() {
 ///     let once = SetOnce::new();
 ///     once.set(1).expect("it was not set before");

@@ -16,7 +16,7 @@ use delay_formats::site::Site;
 /// Outside a controlled execution, as tokio's: if there is no runtime.
 ///
 /// ```
-/// # use delay_api::task;
+/// use delay::task;
 /// async fn body() {
 ///     let sum = task::spawn_blocking(|| (1..=100).sum::<u32>()).await.expect("it does not panic");
 ///     assert_eq!(sum, 5050);

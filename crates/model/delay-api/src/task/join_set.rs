@@ -21,7 +21,7 @@ use std::{
 /// A set of tasks. Dropping it aborts them all.
 ///
 /// ```
-/// # use delay_api::task::JoinSet;
+/// use delay::task::JoinSet;
 /// async fn body() {
 ///     let mut replicas = JoinSet::new();
 ///     for replica in 0..3 {
@@ -276,7 +276,7 @@ where
 ///   shards or a saved search.
 ///
 /// ```
-/// use delay_api::{payload::Payload, sync::mpsc, task};
+/// use delay::{Payload, sync::mpsc, task};
 /// async fn body() {
 ///     let (requests, mut received) = mpsc::unbounded_channel_with(Payload::visible());
 ///     let mut clients = task::spawn_identical(3, move || async move {

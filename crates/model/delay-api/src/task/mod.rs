@@ -49,7 +49,7 @@ pub use tokio::task::LocalKey;
 /// Outside a controlled execution, as tokio's: if there is no runtime.
 ///
 /// ```
-/// # use delay_api::task;
+/// use delay::task;
 /// async fn body() {
 ///     let answer = task::spawn(async { 42 }).await.expect("it neither panics nor is aborted");
 ///     assert_eq!(answer, 42);

@@ -22,7 +22,7 @@ const RANGE: i128 = i64::MAX as i128 * 1_000_000_000;
 /// A virtual instant and a real one cannot be compared.
 ///
 /// ```
-/// # use delay_api::{time::{self, Duration, Instant}};
+/// use delay::time::{self, Duration, Instant};
 /// async fn body() {
 ///     let start = Instant::now();
 ///     time::sleep(Duration::from_secs(5)).await;

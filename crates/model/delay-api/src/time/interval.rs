@@ -28,7 +28,7 @@ pub use tokio::time::MissedTickBehavior;
 /// If `period` is zero.
 ///
 /// ```
-/// # use delay_api::{time::{self, Duration}};
+/// use delay::time::{self, Duration};
 /// async fn heartbeat() {
 ///     let mut interval = time::interval(Duration::from_secs(1));
 ///     loop {

@@ -39,7 +39,10 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
 /// The time counts from this call, not from the first poll.
 ///
 /// ```
-/// # use delay_api::{time::{self, Duration}, task};
+/// use delay::{
+///     task,
+///     time::{self, Duration},
+/// };
 /// async fn body() {
 ///     task::spawn(async { time::sleep(Duration::from_secs(3600)).await });
 ///     // May come back before the other does, or after: both are explored, and no hour passes.

@@ -43,7 +43,10 @@ use error::Elapsed;
 /// If the time is up first.
 ///
 /// ```
-/// # use delay_api::{sync::oneshot, time::{self, Duration}};
+/// use delay::{
+///     sync::oneshot,
+///     time::{self, Duration},
+/// };
 /// async fn body() {
 ///     let (reply, answer) = oneshot::channel::<u8>();
 ///     let late = time::timeout(Duration::from_secs(1), answer).await;

@@ -18,7 +18,10 @@ use tokio_stream::StreamExt as Theirs;
 /// The methods of streams.
 ///
 /// ```
-/// # use delay_api::{sync::mpsc, tokio_stream::{StreamExt, wrappers::ReceiverStream}};
+/// use delay::{
+///     sync::mpsc,
+///     tokio_stream::{StreamExt, wrappers::ReceiverStream},
+/// };
 /// async fn sum(numbers: mpsc::Receiver<u32>) -> u32 {
 ///     let mut small = ReceiverStream::new(numbers).filter(|n| *n < 10);
 ///     let mut sum = 0;

@@ -12,7 +12,7 @@ use std::{
 /// A [`JoinHandle`] that aborts its task when dropped.
 ///
 /// ```
-/// # use delay_api::{task, tokio_util::task::AbortOnDropHandle};
+/// use delay::{task, tokio_util::task::AbortOnDropHandle};
 /// async fn body() {
 ///     drop(AbortOnDropHandle::new(task::spawn(std::future::pending::<()>())));
 /// }

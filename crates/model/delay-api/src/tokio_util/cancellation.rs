@@ -38,7 +38,7 @@ use tokio_util::{either::Either, sync as theirs};
 /// Tells those who hold it, or a child of it, that they shall end.
 ///
 /// ```
-/// # use delay_api::{task, tokio_util::sync::CancellationToken};
+/// use delay::{task, tokio_util::sync::CancellationToken};
 /// async fn body() {
 ///     let token = CancellationToken::new();
 ///     let child = token.child_token();

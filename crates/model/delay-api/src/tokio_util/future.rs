@@ -7,7 +7,10 @@ use std::future::Future;
 /// Limits any future.
 ///
 /// ```
-/// # use delay_api::{sync::mpsc, tokio_util::{future::FutureExt, sync::CancellationToken}};
+/// use delay::{
+///     sync::mpsc,
+///     tokio_util::{future::FutureExt, sync::CancellationToken},
+/// };
 /// async fn next(messages: &mut mpsc::Receiver<u8>, stop: &CancellationToken) -> Option<u8> {
 ///     messages.recv().with_cancellation_token(stop).await.flatten()
 /// }

@@ -28,7 +28,7 @@ use tokio_util::{either::Either, task::task_tracker as theirs};
 /// Counts tasks, and waits for all of them to end.
 ///
 /// ```
-/// # use delay_api::tokio_util::task::TaskTracker;
+/// use delay::tokio_util::task::TaskTracker;
 /// async fn body() {
 ///     let tracker = TaskTracker::new();
 ///     tracker.spawn(async { 1 });

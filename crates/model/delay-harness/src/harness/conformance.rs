@@ -23,8 +23,7 @@ use std::{
 /// All sequences of events of type `E` that an abstraction can announce.
 ///
 /// ```
-/// use delay_api::monitor;
-/// use delay_harness::harness::{Checker, conformance::Traces};
+/// use delay::{Checker, conformance::Traces, monitor};
 ///
 /// async fn abstraction() {
 ///     monitor::announce("sent");

@@ -16,7 +16,7 @@ const NAME_BYTES_MAX: usize = 128;
 /// Which node hosts which endpoints, and where each node is reached: the same on every node.
 ///
 /// ```
-/// use delay_api::net::cluster::Cluster;
+/// use delay::net::cluster::Cluster;
 ///
 /// let cluster: Cluster = r#"
 ///     [node.alpha]
@@ -38,7 +38,7 @@ const NAME_BYTES_MAX: usize = 128;
 /// "#
 /// .parse()?;
 /// assert!(cluster.host("gamma").is_err());
-/// # Ok::<(), delay_api::net::cluster::ClusterError>(())
+/// # Ok::<(), delay::net::cluster::ClusterError>(())
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]

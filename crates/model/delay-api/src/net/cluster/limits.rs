@@ -16,7 +16,7 @@ pub(super) const REPLACED_MAX: usize = 64;
 /// Give every node the same.
 ///
 /// ```
-/// use delay_api::net::cluster::Limits;
+/// use delay::net::cluster::Limits;
 /// let limits = Limits { frame_bytes_max: 1 << 16, ..Limits::default() };
 /// assert!(limits.queue_bytes_max > limits.frame_bytes_max);
 /// ```

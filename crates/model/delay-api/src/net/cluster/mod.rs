@@ -13,7 +13,7 @@
 //! - `crash`: the messages in a process's inboxes and queues are lost with the process.
 //!
 //! ```
-//! use delay_api::{net::{Delivery, Network, cluster::{Cluster, Limits}, transport::Tcp}};
+//! use delay::{net::{Delivery, Network, cluster::{Cluster, Limits}, transport::Tcp}};
 //! use std::time::Duration;
 //! use tokio::net::TcpListener;
 //!

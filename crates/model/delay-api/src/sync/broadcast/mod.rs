@@ -47,7 +47,7 @@ pub use receiver::Receiver;
 /// If `capacity` is 0 or more than half of `usize::MAX`, as tokio's.
 ///
 /// ```
-/// # use delay_api::sync::broadcast;
+/// use delay::sync::broadcast;
 /// async fn body() {
 ///     let (sender, mut one) = broadcast::channel(2);
 ///     let mut other = sender.subscribe();
@@ -180,7 +180,7 @@ impl<T: Clone> Core<T> {
 /// Sends to every receiver.
 ///
 /// ```
-/// # use delay_api::sync::broadcast::Sender;
+/// use delay::sync::broadcast::Sender;
 /// async fn body() {
 ///     let sender = Sender::new(4);
 ///     assert!(sender.send(1).is_err(), "nobody receives");

@@ -33,7 +33,7 @@ use std::{
 /// If `buffer` is 0, as tokio's.
 ///
 /// ```
-/// # use delay_api::{sync::mpsc, task};
+/// use delay::{sync::mpsc, task};
 /// async fn body() {
 ///     let (sender, mut receiver) = mpsc::channel(1);
 ///     task::spawn(async move {

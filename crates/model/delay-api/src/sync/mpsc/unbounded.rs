@@ -20,7 +20,7 @@ use std::{
 /// An unbounded channel; its values are opaque to the engine.
 ///
 /// ```
-/// # use delay_api::{sync::mpsc, task};
+/// use delay::{sync::mpsc, task};
 /// async fn body() {
 ///     let (sender, mut receiver) = mpsc::unbounded_channel();
 ///     for producer in 0..2 {

@@ -53,7 +53,7 @@ pub use receiver::{Receiver, Ref};
 /// A channel for the last value, opaque to the engine.
 ///
 /// ```
-/// # use delay_api::sync::watch;
+/// use delay::sync::watch;
 /// async fn body() {
 ///     let (sender, mut receiver) = watch::channel(1);
 ///     sender.send(2).expect("there is a receiver");
