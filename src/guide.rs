@@ -1,8 +1,8 @@
 //! The book's guide and reference.
 //!
-//! 1. Start with [the tests you have](tokio_tests), or with [a first test](first_test) and [moving from tokio](from_tokio).
+//! 1. Start with [the tests you have](tokio_tests), or with the [tutorial] on protocols.
 //! 2. [Read a failure](failures) and [keep it](traces_and_pins).
-//! 3. Add [faults] and [specifications].
+//! 3. [Write a workload that can fail](workloads), and add [faults] and [specifications].
 //! 4. [Run in CI](running_in_ci), [tune the search](explorers_and_searches) and [deploy].
 //!
 //! Look things up in [results], the [glossary] and the [options](mod@reference).
@@ -22,6 +22,12 @@ macro_rules! page {
 }
 
 page!(tokio_tests, "../docs/guide/unchanged-tests.md");
+page!(tutorial, "../docs/guide/tutorial.md");
+page!(what_a_pass_means, "../docs/guide/what-a-pass-means.md");
+page!(workloads, "../docs/guide/workloads.md");
+page!(failures, "../docs/guide/failures.md");
+page!(traces_and_pins, "../docs/guide/traces-and-pins.md");
+page!(running_in_ci, "../docs/guide/running-in-ci.md");
 page!(flaky_tests, "../docs/guide/flaky-tests.md");
 page!(http_services, "../docs/guide/http-services.md");
 page!(races, "../docs/guide/races.md");
@@ -30,45 +36,37 @@ page!(databases, "../docs/guide/databases.md");
 page!(crashes, "../docs/guide/crashes.md");
 page!(storage, "../docs/guide/storage.md");
 page!(unsafe_code, "../docs/guide/unsafe-code.md");
-page!(first_test, "../docs/guide/tutorial.md");
 page!(from_tokio, "../docs/guide/from-tokio.md");
-page!(failures, "../docs/guide/failures.md");
-page!(traces_and_pins, "../docs/guide/traces-and-pins.md");
 page!(faults, "../docs/guide/faults.md");
 page!(specifications, "../docs/guide/specifications.md");
-page!(running_in_ci, "../docs/guide/running-in-ci.md");
+page!(consensus_libraries, "../docs/guide/consensus-libraries.md");
+page!(threads, "../docs/guide/threads.md");
+#[cfg(any(feature = "inputs", not(doctest)))]
+page!(symbolic_inputs, "../docs/guide/symbolic-inputs.md");
 page!(explorers_and_searches, "../docs/guide/explorers-and-searches.md");
+page!(writing_an_explorer, "../docs/guide/writing-an-explorer.md");
 page!(state_caching, "../docs/guide/state-caching.md");
 page!(long_searches, "../docs/guide/long-searches.md");
 #[cfg(any(feature = "tcp", not(doctest)))]
 page!(deploy, "../docs/guide/deploy.md");
 page!(observe, "../docs/guide/observe.md");
-page!(threads, "../docs/guide/threads.md");
-page!(consensus_libraries, "../docs/guide/consensus-libraries.md");
-#[cfg(any(feature = "inputs", not(doctest)))]
-page!(symbolic_inputs, "../docs/guide/symbolic-inputs.md");
-page!(builds, "../docs/reference/builds.md");
-page!(what_is_controlled, "../docs/reference/what-is-controlled.md");
 page!(results, "../docs/results.md");
-page!(glossary, "../docs/glossary.md");
 page!(reference, "../docs/reference.md");
 page!(research, "../docs/research.md");
+page!(pins, "../docs/reference/pins.md");
+page!(ci, "../docs/reference/ci.md");
+page!(builds, "../docs/reference/builds.md");
+page!(simulator, "../docs/reference/simulator.md");
+page!(generated_races, "../docs/reference/generated-races.md");
+page!(clusters, "../docs/reference/clusters.md");
+page!(what_is_controlled, "../docs/reference/what-is-controlled.md");
+page!(tokio_api, "../docs/reference/tokio.md");
+page!(fault_rules, "../docs/reference/faults.md");
+page!(specification_rules, "../docs/reference/specifications.md");
+page!(searches, "../docs/reference/searches.md");
+page!(production, "../docs/reference/production.md");
 page!(limits, "../docs/limits.md");
-
-/// See [Moving a crate](from_tokio#moving-a-crate).
-pub mod migrations {}
-
-/// See [Explorers](explorers_and_searches#explorers).
-pub mod custom_explorers {}
-
-/// See [Results and messages](results).
-pub mod messages {}
-
-/// See [What the search does by itself](state_caching#what-the-search-does-by-itself).
-pub mod caches {}
-
-/// See [JUnit, JSON and annotations](running_in_ci#junit-json-and-annotations).
-pub mod ci {}
+page!(glossary, "../docs/glossary.md");
 
 /// Coming from P.
 ///

@@ -125,7 +125,7 @@ fn pages(dir: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_guides_examples_run() {
-    for page in pages("docs/guide") {
+    for page in pages("docs/guide").into_iter().chain(pages("docs/reference")) {
         assert!(read("src/guide.rs").contains(&page), "include {page} in src/guide.rs");
         for block in read(&page).split("```rust").skip(1).filter_map(|rest| rest.split("```").next()) {
             // Without the harness rustdoc drops test functions; a `Checker` may run their body instead.
