@@ -22,6 +22,9 @@
 //! Run it with `cargo test` or `cargo delay test`. The [`guide`] goes on from there, and shows how to explore
 //! [the tests you have](guide::tokio_tests) without changing them.
 //!
+//! Some items are tokio's or tokio-stream's own, and keep the examples of those crates. In such an example, write `delay::` for
+//! `tokio::`, and `delay::tokio_stream::` for `tokio_stream::`.
+//!
 //! Without the default feature `controlled` the search is left out, and channels, locks and timers are tokio's own.
 //!
 //! A build without that feature differs in these ways:
@@ -41,9 +44,9 @@ pub use delay_api::{
     checkpoint::{checkpoint, checkpoint_with},
     choose::{choose, fair_choose, fair_flip, flip},
     collections, inbox,
-    invariant::{self, invariant, observe},
+    invariant::{invariant, observe},
     join, linearizability,
-    monitor::{self, announce},
+    monitor::announce,
     net, node,
     payload::Payload,
     pin,
@@ -51,9 +54,12 @@ pub use delay_api::{
     record, select,
     sometimes::sometimes,
     std as stdlib, storage, sync,
-    task::{self, spawn},
+    task::spawn,
     task_local, time, tokio_stream, tokio_util, try_join,
 };
+// rustdoc would name these modules `self` if they were exported as `task::{self, spawn}`. The attribute keeps rustfmt from merging them.
+#[doc(inline)]
+pub use delay_api::{invariant, monitor, task};
 pub use delay_formats::settings::fault::{Faults, Time};
 #[cfg(feature = "controlled")]
 pub use delay_formats::{

@@ -11,15 +11,14 @@ use std::{
     task::{Context, Poll},
 };
 
-/// Waits for all of several futures in one task, and returns their outputs; as tokio's.
-#[doc(hidden)]
+/// Waits for all of several futures in one task, and returns their outputs, like tokio's `join!`.
 #[macro_export]
 macro_rules! delay_join {
     (@with $join:ident biased; $($future:expr),* $(,)?) => {
-        $crate::select::tokio::$join!(biased; $($crate::delay_join!(@branch $future)),*)
+        $crate::selecting::tokio::$join!(biased; $($crate::delay_join!(@branch $future)),*)
     };
     (@with $join:ident $($future:expr),* $(,)?) => {
-        $crate::select::tokio::$join!($($crate::delay_join!(@branch $future)),*)
+        $crate::selecting::tokio::$join!($($crate::delay_join!(@branch $future)),*)
     };
     // A method of the type wins over that of a trait, which is how a macro can tell one type from all others.
     (@branch $future:expr) => {
@@ -32,8 +31,7 @@ macro_rules! delay_join {
     ($($futures:tt)*) => { $crate::delay_join!(@with join $($futures)*) };
 }
 
-/// Waits for all of several futures in one task, or for the first that returns an error; as tokio's.
-#[doc(hidden)]
+/// Waits for all of several futures in one task, or for the first that returns an error, like tokio's `try_join!`.
 #[macro_export]
 macro_rules! delay_try_join {
     ($($futures:tt)*) => { $crate::delay_join!(@with try_join $($futures)*) };

@@ -36,7 +36,7 @@ pub mod race;
 pub mod random;
 pub mod record;
 #[cfg(feature = "controlled")]
-pub mod select;
+pub mod selecting;
 pub mod sometimes;
 #[cfg_attr(not(feature = "controlled"), path = "plain/std.rs")]
 pub mod std;
@@ -58,7 +58,7 @@ use delay_formats::bug;
 #[cfg(feature = "controlled")]
 pub use joining::{join, try_join};
 #[cfg(feature = "controlled")]
-pub use select::select;
+pub use selecting::select;
 #[cfg(not(feature = "controlled"))]
 pub use tokio::{join, select, try_join};
 // `pin!` and `task_local!` need no control.
