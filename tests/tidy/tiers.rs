@@ -74,9 +74,9 @@ fn every_ignored_test_is_in_a_tier() {
 #[test]
 fn the_quick_tier_is_the_command_of_the_readme() {
     let script = read(".ci/test");
-    let packages = script.lines().find_map(|line| line.strip_prefix("command=(")?.strip_suffix(")"));
-    assert!(script.contains(r#"quick) run "${command[@]}" ;;"#));
-    assert!(read("README.md").contains(&format!("\ncargo test {} ", packages.expect("the script lists the packages"))));
+    let packages = script.lines().find_map(|line| line.strip_prefix("quick=(")?.strip_suffix(")"));
+    assert!(script.contains(r#"quick) run "${quick[@]}" ;;"#));
+    assert!(read("README.md").contains(&format!("\ncargo test {}\n", packages.expect("the script lists the packages"))));
 }
 
 #[test]
