@@ -76,7 +76,9 @@ fn the_quick_tier_is_the_command_of_the_readme() {
     let script = read(".ci/test");
     let packages = script.lines().find_map(|line| line.strip_prefix("quick=(")?.strip_suffix(")"));
     assert!(script.contains(r#"quick) run "${quick[@]}" ;;"#));
-    assert!(read("README.md").contains(&format!("\ncargo test {}\n", packages.expect("the script lists the packages"))));
+    assert!(
+        read("README.md").contains(&format!("\ncargo test {}\n", packages.expect("the script lists the packages")))
+    );
 }
 
 #[test]
