@@ -1,6 +1,6 @@
 //! Two reads of a redb database beside five commits.
 
-use redb::{Database, ReadableDatabase as _, TableDefinition, backends::InMemoryBackend};
+use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition, backends::InMemoryBackend};
 use std::thread;
 
 const COUNTERS: TableDefinition<&str, u64> = TableDefinition::new("counters");
