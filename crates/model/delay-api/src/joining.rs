@@ -15,10 +15,10 @@ use std::{
 #[macro_export]
 macro_rules! delay_join {
     (@with $join:ident biased; $($future:expr),* $(,)?) => {
-        $crate::selecting::tokio::$join!(biased; $($crate::delay_join!(@branch $future)),*)
+        $crate::select::tokio::$join!(biased; $($crate::delay_join!(@branch $future)),*)
     };
     (@with $join:ident $($future:expr),* $(,)?) => {
-        $crate::selecting::tokio::$join!($($crate::delay_join!(@branch $future)),*)
+        $crate::select::tokio::$join!($($crate::delay_join!(@branch $future)),*)
     };
     // A method of the type wins over that of a trait, which is how a macro can tell one type from all others.
     (@branch $future:expr) => {

@@ -35,8 +35,10 @@ pub mod payload;
 pub mod race;
 pub mod random;
 pub mod record;
+// Whoever exports the macro `select!` also exports this module, which holds only the macro's internals.
 #[cfg(feature = "controlled")]
-pub mod selecting;
+#[doc(hidden)]
+pub mod select;
 pub mod sometimes;
 #[cfg_attr(not(feature = "controlled"), path = "plain/std.rs")]
 pub mod std;
@@ -58,7 +60,7 @@ use delay_formats::bug;
 #[cfg(feature = "controlled")]
 pub use joining::{join, try_join};
 #[cfg(feature = "controlled")]
-pub use selecting::select;
+pub use select::select;
 #[cfg(not(feature = "controlled"))]
 pub use tokio::{join, select, try_join};
 // `pin!` and `task_local!` need no control.

@@ -29,39 +29,39 @@ macro_rules! delay_select {
     // tokio's own rule that takes the first branch as an expression, evaluated in each poll. It has no public way to do that.
     (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(else => $($otherwise:tt)*)?) => {
         match $crate::race::Select::new($biased, $count) {
-            $select => $crate::selecting::tokio::select!(@{ start=$select.start(); () } $($done)* $(else => $($otherwise)*)?),
+            $select => $crate::select::tokio::select!(@{ start=$select.start(); () } $($done)* $(else => $($otherwise)*)?),
         }
     };
     // Branches are read as tokio reads them.
     (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(#[cfg($($cfg:tt)*)])? $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block, $($rest:tt)*) => {
-        $crate::selecting::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
+        $crate::select::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
             $($done)* $(#[cfg($($cfg)*)])? $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
         } $($rest)*)
     };
     (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(#[cfg($($cfg:tt)*)])? $pattern:pat = $future:expr $(, if $condition:expr)? => $then:block $($rest:tt)*) => {
-        $crate::selecting::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
+        $crate::select::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
             $($done)* $(#[cfg($($cfg)*)])? $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => $then,
         } $($rest)*)
     };
     (@wrap $select:ident $biased:tt ($count:expr) {$($done:tt)*} $(#[cfg($($cfg:tt)*)])? $pattern:pat = $future:expr $(, if $condition:expr)? => $then:expr $(, $($rest:tt)*)?) => {
-        $crate::selecting::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
+        $crate::select::select!(@wrap $select $biased ($count + 1 $(- !cfg!($($cfg)*) as u32)?) {
             $($done)* $(#[cfg($($cfg)*)])? $pattern = $crate::race::Branch { select: &$select, future: $future } $(, if $condition)? => { $then }
         } $($($rest)*)?)
     };
-    ($(biased;)? else => $($otherwise:tt)*) => { $crate::selecting::tokio::select! { else => $($otherwise)* } };
+    ($(biased;)? else => $($otherwise:tt)*) => { $crate::select::tokio::select! { else => $($otherwise)* } };
     (biased; $(#[cfg($($cfg:tt)*)])? $pattern:pat = $($branches:tt)*) => {
-        if $crate::selecting::polls_in_order() {
-            $crate::selecting::select!(@wrap select true (0) {} $(#[cfg($($cfg)*)])? $pattern = $($branches)*)
+        if $crate::select::polls_in_order() {
+            $crate::select::select!(@wrap select true (0) {} $(#[cfg($($cfg)*)])? $pattern = $($branches)*)
         } else {
-            $crate::selecting::tokio::select! { biased; $(#[cfg($($cfg)*)])? $pattern = $($branches)* }
+            $crate::select::tokio::select! { biased; $(#[cfg($($cfg)*)])? $pattern = $($branches)* }
         }
     };
     ($(#[cfg($($cfg:tt)*)])? $pattern:pat = $($branches:tt)*) => {
-        if $crate::selecting::polls_in_order() {
-            $crate::selecting::select!(@wrap select false (0) {} $(#[cfg($($cfg)*)])? $pattern = $($branches)*)
+        if $crate::select::polls_in_order() {
+            $crate::select::select!(@wrap select false (0) {} $(#[cfg($($cfg)*)])? $pattern = $($branches)*)
         } else {
-            $crate::selecting::tokio::select! { $(#[cfg($($cfg)*)])? $pattern = $($branches)* }
+            $crate::select::tokio::select! { $(#[cfg($($cfg)*)])? $pattern = $($branches)* }
         }
     };
-    () => { $crate::selecting::tokio::select! {} };
+    () => { $crate::select::tokio::select! {} };
 }
