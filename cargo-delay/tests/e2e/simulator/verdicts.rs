@@ -2,8 +2,12 @@
 
 use crate::support::{
     project::Project,
+    simulator::Simulator,
     unchanged::{GATE, explore_in},
 };
+use delay_driver::driver::budget::Budget;
+use delay_sim::wire::{Limits, Reply, Schedule, Settings};
+use std::time::Duration;
 
 #[test]
 fn what_breaks_as_it_is_written_fails() {
@@ -101,6 +105,20 @@ fn what_is_right_passes_and_says_how_far() {
         "it waits in the system call `rt_sigtimedwait`",
         "2 inconclusive",
     ]);
+}
+
+#[test]
+fn an_execution_that_waits_for_the_command_is_not_stuck() {
+    const PIPE_BYTES: usize = 64 << 10;
+    let library = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};\n#[test] fn counts() {\n\
+        let n = AtomicU32::new(0); let add = || for _ in 0..5000 { n.fetch_add(1, SeqCst); };\n\
+        std::thread::scope(|s| drop([s.spawn(add), s.spawn(add)])); }";
+    let mut simulator = Simulator::start(&Project::without_delay("talkative", library, ""));
+    simulator.pause = Duration::from_secs(2);
+    let limits = Limits { is_narrated: true, milliseconds: u32::MAX, ..Budget::default().limits(Duration::MAX) };
+    let replies = simulator.run(&Schedule::new(Settings::default(), 0, Vec::new()), limits);
+    assert!(matches!(replies[..], [.., Reply::Totals(_), Reply::Exit(0)]), "{:?}", replies.last_chunk::<2>());
+    assert!(replies.iter().map(|reply| reply.to_string().len()).sum::<usize>() > 2 * PIPE_BYTES);
 }
 
 #[test]

@@ -7,6 +7,8 @@ use std::{
     io::{BufRead as _, BufReader, Lines, Write as _},
     path::PathBuf,
     process::{Child, ChildStdout, Command, Stdio},
+    thread,
+    time::Duration,
 };
 
 /// One test of a package, waiting for schedules.
@@ -17,6 +19,8 @@ pub(crate) struct Simulator {
     temporary: PathBuf,
     /// Receives what a narrated execution prints.
     output: PathBuf,
+    /// How long the replies to each request stay unread, as they do when a busy machine keeps the command waiting.
+    pub(crate) pause: Duration,
 }
 
 impl Simulator {
@@ -44,7 +48,7 @@ impl Simulator {
         command.env(OUTPUT_ENV, &output).env("TMPDIR", &temporary).env_remove("TERM");
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let replies = BufReader::new(child.stdout.take().unwrap()).lines();
-        Self { child, replies, temporary, output }
+        Self { child, replies, temporary, output, pause: Duration::ZERO }
     }
 
     /// Runs `schedule` with an empty `TMPDIR`, as the command does. The simulator reuses the previous process if it can.
@@ -65,6 +69,7 @@ impl Simulator {
     /// Sends a request, and leaves `TMPDIR` as it is.
     pub(crate) fn ask(&mut self, request: &str) -> Vec<Reply> {
         self.child.stdin.as_ref().unwrap().write_all(request.as_bytes()).unwrap();
+        thread::sleep(self.pause);
         let mut replies = Vec::new();
         while !matches!(replies.last(), Some(Reply::Exit(_))) {
             let line = self.replies.next().expect("the simulator answers").unwrap();

@@ -10,7 +10,7 @@ use crate::{
 use std::{
     fs::File,
     io::{self, BufWriter, Write as _},
-    os::fd::AsFd as _,
+    os::fd::{AsFd as _, AsRawFd as _, RawFd},
     sync::OnceLock,
 };
 
@@ -30,6 +30,11 @@ pub(crate) fn connect_to(file: File) {
 /// Whether cargo-delay waits for an answer, which it does not under a debugger.
 pub(crate) fn has_driver() -> bool {
     REPLIES.get().is_some()
+}
+
+/// The descriptor to which the answers are written.
+pub(crate) fn descriptor() -> Option<RawFd> {
+    REPLIES.get().map(File::as_raw_fd)
 }
 
 /// Sends one fact at once, because the execution may not live to answer.

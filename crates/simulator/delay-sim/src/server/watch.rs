@@ -130,7 +130,9 @@ pub(super) fn runner(runner: i32, board: &Board, is_start: bool) -> i32 {
         }
         let now = real_time::processor_time(runner as u32);
         (looks, before) = (if now.is_some() && now == before { looks + 1 } else { 0 }, now);
-        let (end, text) = match (looks >= LOOKS).then(|| blocking_call(runner)).flatten() {
+        // A runner that has only waited for a processor may have begun a short sleep since its time was read.
+        let call = (looks >= LOOKS).then(|| blocking_call(runner)).flatten();
+        let (end, text) = match call.filter(|_| real_time::processor_time(runner as u32) == now) {
             _ if execution == Board::IDLE => continue,
             Some(call) => {
                 (End::Unsupported, format!("it waits in the system call `{call}`, which is not simulated there"))
@@ -163,13 +165,19 @@ fn resident(process: i32) -> Option<u64> {
 }
 
 /// The call in which `process` waits, if all its threads sleep. One that waits for a disk or a processor does not sleep.
+/// A wait for cargo-delay does not count either, since a busy machine can keep it from reading the replies for any length of time.
 fn blocking_call(process: i32) -> Option<String> {
     // Real threads wait for their turns in this call.
     let mut call = libc::SYS_futex;
     for thread in fs::read_dir(format!("/proc/{process}/task")).ok()? {
         let thread = thread.ok()?.path();
         fs::read_to_string(thread.join("stat")).ok()?.rsplit_once(") ").filter(|(_, rest)| rest.starts_with('S'))?;
-        let number = fs::read_to_string(thread.join("syscall")).ok()?.split(' ').next()?.parse().ok()?;
+        let line = fs::read_to_string(thread.join("syscall")).ok()?;
+        let (number, arguments) = line.split_once(' ')?;
+        let number = number.parse().ok()?;
+        if number == libc::SYS_write && arguments.starts_with(&format!("{:#x} ", driver::descriptor()?)) {
+            return None;
+        }
         // Donors sleep for good. The program itself runs on the first thread.
         let is_donor = gates::are_coroutines() && !thread.ends_with(process.to_string());
         call = if number == libc::SYS_futex || is_donor { call } else { number };
