@@ -25,7 +25,7 @@ fn nodes_exit_panic_and_restart_as_processes_do() {
     explore_in(&project, "--test all --samples 60 --without slow-tasks,cancellation right::")
         .ends_with(0)
         .says_each(&["set aside (no-timeout)", "two nodes write to the file `state`", "8 passed"]);
-    explore_in(&project, "--test all --samples 200 --without slow-tasks,cancellation wrong::")
+    explore_in(&project, "--test all --samples 2000 --without slow-tasks,cancellation wrong::")
         .ends_with(100)
         .says_each(&[
             "exits with code 3\n  at src/bin/server.rs:",
@@ -48,7 +48,7 @@ fn nodes_exit_panic_and_restart_as_processes_do() {
             "observes starts = 2",
             "(> marks what no passing execution has",
         ]);
-    assert!(report.stderr.lines().count() <= 60, "{}", report.stderr);
+    assert!(report.report().lines().count() <= 60, "{}", report.stderr);
     let trace = Project::trace("node-processes", "all__with_logs");
     assert!(!fs::read_to_string(&trace).unwrap().contains("SEKRET"));
     let mut replay = project.command(&["replay", trace.to_str().unwrap(), "--test", "all"]);
