@@ -19,7 +19,7 @@ pub(crate) struct Simulator {
     temporary: PathBuf,
     /// Receives what a narrated execution prints.
     output: PathBuf,
-    /// How long the replies to each request stay unread, as they do when a busy machine keeps the command waiting.
+    /// How long to sleep between sending a request and reading its replies. This imitates cargo-delay on a busy machine.
     pub(crate) pause: Duration,
 }
 

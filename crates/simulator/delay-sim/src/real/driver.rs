@@ -32,7 +32,7 @@ pub(crate) fn has_driver() -> bool {
     REPLIES.get().is_some()
 }
 
-/// The descriptor to which the answers are written.
+/// The file descriptor of the pipe to cargo-delay. `server/watch.rs` uses it to tell a full pipe from a test that is stuck.
 pub(crate) fn descriptor() -> Option<RawFd> {
     REPLIES.get().map(File::as_raw_fd)
 }

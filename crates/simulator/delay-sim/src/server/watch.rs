@@ -130,7 +130,8 @@ pub(super) fn runner(runner: i32, board: &Board, is_start: bool) -> i32 {
         }
         let now = real_time::processor_time(runner as u32);
         (looks, before) = (if now.is_some() && now == before { looks + 1 } else { 0 }, now);
-        // A runner that has only waited for a processor may have begun a short sleep since its time was read.
+        // The CPU time also stands still while a busy machine does not schedule the runner. Such a runner may run and begin a
+        // short sleep just before `blocking_call` inspects it. So the call counts only if the CPU time is still the same afterwards.
         let call = (looks >= LOOKS).then(|| blocking_call(runner)).flatten();
         let (end, text) = match call.filter(|_| real_time::processor_time(runner as u32) == now) {
             _ if execution == Board::IDLE => continue,
@@ -165,7 +166,9 @@ fn resident(process: i32) -> Option<u64> {
 }
 
 /// The call in which `process` waits, if all its threads sleep. One that waits for a disk or a processor does not sleep.
-/// A wait for cargo-delay does not count either, since a busy machine can keep it from reading the replies for any length of time.
+///
+/// Returns `None` if a thread is writing to the pipe to cargo-delay. That write blocks while the pipe is full, which can last long
+/// on a busy machine, but it goes on as soon as cargo-delay reads.
 fn blocking_call(process: i32) -> Option<String> {
     // Real threads wait for their turns in this call.
     let mut call = libc::SYS_futex;
